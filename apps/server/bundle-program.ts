@@ -116,8 +116,14 @@ const swaggerFiles: Plugin = {
 
 function licensesOf({ inputs }: Metafile): string {
   const packages = Object.keys(inputs).flatMap((file) => /.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? []);
-  // preact is in the page.
-  return [...new Set([...packages, '../../node_modules/preact'])]
+  const ofPage = [
+    'preact',
+    '@preact/signals',
+    '@preact/signals-core',
+    '@tanstack/preact-query',
+    '@tanstack/query-core',
+  ];
+  return [...new Set([...packages, ...ofPage.map((name) => `../../node_modules/${name}`)])]
     .sort()
     .map((directory) => {
       const { name, version, license } = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8'));

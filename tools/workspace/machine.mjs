@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 
 const programs =
-  'chromium dnsmasq etcd go grpcurl haproxy helm ip kustomize named nginx openssl promtool redis-server shellcheck strace systemd-analyze weed';
+  'chromium dnsmasq etcd firefox-esr go grpcurl haproxy helm ip kustomize named nginx openssl promtool redis-server shellcheck strace systemd-analyze weed';
 const directories = (process.env.PATH ?? '').split(delimiter);
 const found = programs.split(' ').filter((name) => directories.some((each) => existsSync(join(each, name))));
 const { CHROMIUM, ETCD_BIN } = process.env;

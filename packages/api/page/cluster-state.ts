@@ -1,9 +1,10 @@
 /** The cluster as the node that answers sees it, for the picture and the list. */
 import type { ClusterEvent, EngramError } from '@engram/client';
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Wire } from '../src/http/types.js';
+import { errorOf } from './errors.js';
 import { ask, memory } from './node.js';
-import { errorOf } from './state.js';
+import { outlookOf, type Outlook } from './outlook.js';
 
 /** A node as another one sees it. */
 export interface ClusterNode {
@@ -24,9 +25,13 @@ export interface ClusterNode {
 export interface Cluster {
   readonly name: string | undefined;
   readonly runsAlone: boolean;
-  /** What the node waits for before it belongs to a cluster. */
+  /** Why the node belongs to no cluster yet. */
   readonly waitsFor: string | undefined;
   readonly hasMajority: boolean;
+  /** Absent for a node that belongs to no cluster. */
+  readonly outlook: Outlook | undefined;
+  /** What nodes report of themselves, such as a stalled disk. */
+  readonly problems: readonly string[];
   readonly partitions: number;
   /** How many disks should have each memory, and how many partitions are on fewer. */
   readonly copies: number;
@@ -36,13 +41,13 @@ export interface Cluster {
 }
 
 export async function readCluster(signal: AbortSignal): Promise<Cluster> {
-  const [health, replication, balance] = await Promise.all([
+  const [health, replication, table] = await Promise.all([
     ask<Wire<'ClusterHealth'>>('/api/v1/cluster/health', { signal }),
     ask<Wire<'ReplicationStatus'>>('/api/v1/cluster/replication/status', { signal }),
-    ask<Wire<'Balance'>>('/api/v1/cluster/balance', { signal }),
+    ask<Wire<'Partitions'>>('/api/v1/cluster/partitions', { signal }),
   ]);
+  const partitions = table.map(({ primary, replicas }) => [primary, ...replicas]);
   const nodes = health.nodes.map(({ id, self, state, roster, version }): ClusterNode => {
-    const load = balance.nodes.find(({ node }) => node === id);
     const replica = replication.replicas.find(({ replica_node }) => replica_node === id);
     return {
       id,
@@ -50,16 +55,34 @@ export async function readCluster(signal: AbortSignal): Promise<Cluster> {
       isSelf: self,
       isLeaving: roster === 'draining' || roster === 'decommissioning',
       version,
-      leads: load?.primaries ?? 0,
-      copies: load?.copies ?? 0,
+      leads: partitions.filter(([primary]) => primary === id).length,
+      copies: partitions.filter((replicas) => replicas.includes(id)).length,
       ...(replica && { behind: { entries: replica.lag_entries, seconds: replica.lag_seconds } }),
     };
   });
+  const config =
+    replication.state === 'replicating'
+      ? await ask<Wire<'ReplicationConfig'>>('/api/v1/cluster/replication/config', { signal })
+      : undefined;
+  const outlook =
+    config &&
+    outlookOf({
+      self: nodes.find(({ isSelf }) => isSelf)!.id,
+      alive: nodes.filter(({ state }) => state === 'alive').map(({ id }) => id),
+      hasMajority: health.quorum,
+      voters: replication.voters,
+      partitions,
+      waitsForAll: config.ack === 'all',
+      isAvailable: config.partition_policy === 'available',
+    });
+  const withoutRoom = health.without_room?.map(({ node, reason }) => `${node} has no room: ${reason}`) ?? [];
   return {
     name: health.cluster,
     runsAlone: health.mode === 'single',
-    waitsFor: health.state === 'forming' ? (health.waiting_for ?? 'other nodes') : undefined,
+    waitsFor: health.state === 'forming' ? (health.waiting_for ?? 'waiting for other nodes') : undefined,
     hasMajority: health.quorum,
+    outlook,
+    problems: [...(health.problems ?? []), ...withoutRoom],
     partitions: replication.partitions,
     copies: replication.copies,
     lackCopies: health.under_replicated,
@@ -78,21 +101,18 @@ export interface News {
 const newsMax = 200;
 
 /** What has happened since the page was opened, latest first. A node that runs alone has no events. */
-export function useNews(
-  hasEvents: boolean,
-  onNews: () => void,
-): { readonly news: readonly News[]; readonly error?: EngramError } {
+export function useNews(hasEvents: boolean): { readonly news: readonly News[]; readonly error?: EngramError } {
   const [news, setNews] = useState<readonly News[]>([]);
+  const keys = useRef(0);
   const [error, setError] = useState<EngramError>();
   useEffect(() => {
     if (!hasEvents) return;
+    setError(undefined);
     const ended = new AbortController();
     const follow = async (): Promise<void> => {
-      let key = 0;
       for await (const event of memory.events({ signal: ended.signal })) {
-        const told = newsOf(event, key++);
+        const told = newsOf(event, keys.current++);
         if (told) setNews((before) => [told, ...before].slice(0, newsMax));
-        onNews();
       }
     };
     follow().catch((problem: unknown) => ended.signal.aborted || setError(errorOf(problem)));

@@ -1,68 +1,62 @@
 /** The cluster: a picture, what happens, and each node in words. */
 import type { Wire } from '../src/http/types.js';
 import { readCluster, useNews, type Cluster as State, type ClusterNode, type News } from './cluster-state.js';
-import { counted, Problem } from './common.js';
+import { counted, Problem, Shown } from './common.js';
+import { sentence } from './errors.js';
+import { isSilent, useLoaded, useReloadAfter } from './loading.js';
 import { ask } from './node.js';
 import { Picture } from './picture.js';
 import { Buttons, Counter, usePlayground, type Playground } from './playground.js';
-import { useLoaded } from './state.js';
 
 const stateEveryMs = 2_000;
 const spacesEveryMs = 10_000;
 const spacesRead = 1_000;
 
 export function Cluster() {
-  const state = useLoaded(readCluster, [], stateEveryMs);
-  const spaces = useLoaded(readLeaders, [], spacesEveryMs);
-  const { news, error } = useNews(state.answer?.runsAlone === false, () => {
-    state.reload();
-    spaces.reload();
-  });
+  const state = useLoaded(['cluster', 'state'], readCluster, stateEveryMs);
+  const leaders = useLoaded(['cluster', 'leaders'], readLeaders, spacesEveryMs);
+  const { news, error } = useNews(state.answer?.runsAlone === false && !isSilent.value);
+  useReloadAfter(news, 'cluster');
   const playground = usePlayground();
-  const { answer: cluster } = state;
-  return (
+  const show = (cluster: State) => (
     <>
-      {cluster && <Summary cluster={cluster} />}
-      <Problem error={state.error} />
+      {state.isOutdated ? <Unknown /> : <Summary cluster={cluster} />}
       {playground && <Counter playground={playground} />}
-      {cluster && (
-        <div class="views">
-          <figure>
-            <Picture cluster={cluster} />
-            {!cluster.runsAlone && (
-              <figcaption>Each node shows how many of the {cluster.partitions} partitions it leads.</figcaption>
-            )}
-          </figure>
-          <ul class="nodes" aria-label="Nodes">
-            {cluster.nodes.map((node) => (
-              <Node
-                key={node.id}
-                node={node}
-                runsAlone={cluster.runsAlone}
-                spaces={spaces.answer?.get(node.id) ?? []}
-                playground={playground}
-              />
-            ))}
-          </ul>
-        </div>
-      )}
-      {cluster && (
-        <section class="news" aria-label="Events">
-          <h2>What happens</h2>
-          {cluster.runsAlone ? (
-            <p class="soft">
-              Nothing, because this node runs alone. In a clone of Engram, <code>npm run cluster</code> starts three
-              that work together.
-            </p>
-          ) : error ? (
-            <Problem error={error} />
-          ) : (
-            <NewsList news={news} />
+      <div class="views">
+        <figure>
+          <Picture cluster={cluster} />
+          {cluster.outlook && (
+            <figcaption>Each node shows how many of the {cluster.partitions} partitions it leads.</figcaption>
           )}
-        </section>
-      )}
+        </figure>
+        <ul class="nodes" aria-label="Nodes">
+          {cluster.nodes.map((node) => (
+            <Node
+              key={node.id}
+              node={node}
+              cluster={cluster}
+              spaces={(leaders.isOutdated ? undefined : leaders.answer?.get(node.id)) ?? []}
+              playground={playground}
+            />
+          ))}
+        </ul>
+      </div>
+      <section class="news" aria-label="Events">
+        <h2>What happens</h2>
+        {cluster.runsAlone ? (
+          <p class="soft">
+            Nothing, because this node runs alone. In a clone of Engram, <code>npm run cluster</code> starts three that
+            work together.
+          </p>
+        ) : error ? (
+          <Problem error={error} />
+        ) : (
+          <NewsList news={news} />
+        )}
+      </section>
     </>
   );
+  return <Shown loaded={state}>{show}</Shown>;
 }
 
 /** The spaces that each node leads, the largest first. Of very many, only the first page. */
@@ -74,32 +68,52 @@ async function readLeaders(signal: AbortSignal): Promise<ReadonlyMap<string, rea
   return led;
 }
 
+function Unknown() {
+  return (
+    <div class="health unknown" role="status">
+      <h2>The state is unknown</h2>
+      <p>Whether reads and writes work cannot be seen from here now.</p>
+    </div>
+  );
+}
+
 function Summary({ cluster }: { readonly cluster: State }) {
-  const { nodes, runsAlone, waitsFor, hasMajority, copies, lackCopies, partitions } = cluster;
+  const { nodes, runsAlone, waitsFor, outlook, problems, copies, lackCopies, partitions } = cluster;
   const self = nodes.find(({ isSelf }) => isSelf)!;
   const alive = nodes.filter(({ state }) => state === 'alive').length;
-  const isWell = hasMajority && lackCopies === 0 && alive === nodes.length && waitsFor === undefined;
+  const works = runsAlone || outlook?.works === true;
+  const isWell = lackCopies === 0 && alive === nodes.length && problems.length === 0;
+  const count = alive === nodes.length ? `All ${nodes.length}` : `${alive} of ${nodes.length}`;
   return (
-    <div class={`health ${!hasMajority ? 'poor' : isWell ? 'well' : 'fair'}`} role="status">
-      <h2>
-        {runsAlone
-          ? 'One node, which runs alone'
-          : alive === nodes.length
-            ? `All ${nodes.length} nodes are alive`
-            : `${alive} of ${nodes.length} nodes are alive`}
-      </h2>
-      <p>
-        {runsAlone
-          ? 'Each memory is on one disk.'
-          : waitsFor !== undefined
-            ? `The node belongs to no cluster yet. It waits for ${waitsFor}.`
-            : !hasMajority
-              ? `${self.id} does not reach a majority, so it takes no writes.`
-              : lackCopies > 0
-                ? `${lackCopies} of ${partitions} partitions are on fewer than ${copies} disks.`
-                : `Each memory is on ${counted(copies, 'disk')}.`}{' '}
-        <span class="soft">As {self.id} sees it.</span>
-      </p>
+    <div class={`health ${!works ? 'poor' : isWell ? 'well' : 'fair'}`} role="status">
+      {runsAlone ? (
+        <>
+          <h2>One node, which runs alone</h2>
+          <p>Each memory is on one disk. The loss of this node would stop reads and writes.</p>
+        </>
+      ) : outlook === undefined ? (
+        <>
+          <h2>{self.id} belongs to no cluster yet</h2>
+          <p>It takes no writes. {sentence(waitsFor ?? 'waiting for the map of its cluster')}</p>
+        </>
+      ) : (
+        <>
+          <h2>{count} nodes are alive</h2>
+          <p>
+            <b>{outlook.now}</b> {outlook.afterLoss}
+          </p>
+          <p class="soft">
+            {lackCopies > 0 && `${lackCopies} of ${partitions} partitions are on fewer than ${copies} disks. `}
+            {isWell && works && `Each memory is on ${counted(copies, 'disk')}. `}
+            As {self.id} sees it.
+          </p>
+        </>
+      )}
+      {problems.map((problem) => (
+        <p key={problem} class="bad">
+          {problem}
+        </p>
+      ))}
     </div>
   );
 }
@@ -122,23 +136,24 @@ function NewsList({ news }: { readonly news: readonly News[] }) {
 
 function Node({
   node,
-  runsAlone,
+  cluster: { runsAlone, outlook, hasMajority },
   spaces,
   playground,
 }: {
   readonly node: ClusterNode;
-  readonly runsAlone: boolean;
+  readonly cluster: State;
   /** Those that it leads. */
   readonly spaces: readonly string[];
   readonly playground: Playground | undefined;
 }) {
+  const takesWrites = node.state === 'alive' && hasMajority && (runsAlone || outlook !== undefined);
   return (
     <li class={node.state}>
       <h3>
         {node.id} <span class="state">{node.isLeaving ? 'is being emptied' : node.state}</span>
       </h3>
       <p class="soft">
-        {!runsAlone && workOf(node)} {spaces.length > 0 && ledSpaces(spaces)}
+        {outlook && workOf(node)} {takesWrites && spaces.length > 0 && ledSpaces(spaces)}
       </p>
       {playground && <Buttons playground={playground} id={node.id} />}
     </li>
@@ -146,8 +161,9 @@ function Node({
 }
 
 function workOf({ leads, copies, behind, state }: ClusterNode): string {
+  if (state !== 'alive') return `Its replicas of ${counted(copies, 'partition')} are out of reach.`;
   const work = `Leads ${leads} and follows in ${copies - leads} partitions.`;
-  if (!behind || state !== 'alive') return work;
+  if (!behind) return work;
   const { entries, seconds } = behind;
   return entries === 0
     ? `${work} Up to date.`

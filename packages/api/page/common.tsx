@@ -1,6 +1,9 @@
 /** Small parts that several views have in common. */
 import type { EngramError } from '@engram/client';
-import type { ComponentProps } from 'preact';
+import type { ComponentChildren, ComponentProps, TargetedKeyboardEvent } from 'preact';
+import type { Action } from './actions.js';
+import { inWords } from './errors.js';
+import type { Loaded } from './loading.js';
 
 /** A button that submits no form. */
 export const Button = (props: ComponentProps<'button'>) => <button type="button" {...props} />;
@@ -9,19 +12,92 @@ export const LinkButton = (props: ComponentProps<'button'>) => <Button class="li
 
 /** What went wrong, and what to do next. */
 export function Problem({ error }: { readonly error: EngramError | undefined }) {
+  if (error === undefined) return null;
+  const { message, hint } = inWords(error);
   return (
-    error && (
-      <div class="problem" role="alert">
-        <p>{sentence(error.message)}</p>
-        <p class="soft">{error.hint}</p>
-      </div>
-    )
+    <div class="problem" role="alert">
+      <p>{message}</p>
+      <p class="soft">{hint}</p>
+    </div>
   );
 }
 
-/** Messages of the server begin with a small letter and have no period. */
-export function sentence(text: string): string {
-  return text.charAt(0).toUpperCase() + text.slice(1) + (/[.!?]$/.test(text) ? '' : '.');
+/** Shows an answer, and marks it if it is outdated. Without one, it says that it is pending or why it has failed. */
+export function Shown<Answer>({
+  loaded: { answer, error, isOutdated },
+  children: show,
+}: {
+  readonly loaded: Loaded<Answer>;
+  readonly children: (answer: Answer) => ComponentChildren;
+}) {
+  return (
+    <>
+      <Problem error={error} />
+      {answer === undefined ? (
+        !isOutdated && <p class="pending">Loading…</p>
+      ) : (
+        <div class={isOutdated ? 'outdated' : undefined}>
+          {isOutdated && <p class="old">Outdated: this is from the last response.</p>}
+          {show(answer)}
+        </div>
+      )}
+    </>
+  );
+}
+
+/** A form that runs an action, also at Ctrl+Enter. Its button is not disabled meanwhile, which would take the focus away. */
+export function Form({
+  label,
+  action,
+  submit,
+  onCancel,
+  children,
+}: {
+  readonly label: string;
+  readonly action: Action;
+  readonly submit: string;
+  readonly onCancel: () => void;
+  readonly children: ComponentChildren;
+}) {
+  const submitByKey = (event: TargetedKeyboardEvent<HTMLFormElement>): void => {
+    if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) event.currentTarget.requestSubmit();
+  };
+  return (
+    <form
+      class="fields"
+      aria-label={label}
+      onSubmit={(event) => (event.preventDefault(), action.run())}
+      onKeyDown={submitByKey}
+    >
+      {children}
+      <Problem error={action.error} />
+      <p class="actions">
+        <button type="submit" class="primary" aria-disabled={action.isBusy}>
+          {submit}
+        </button>
+        <Button onClick={onCancel}>Cancel</Button>
+      </p>
+    </form>
+  );
+}
+
+/** A labelled field of one line. */
+export function Field({
+  label,
+  note,
+  onText,
+  ...input
+}: ComponentProps<'input'> & {
+  readonly label: string;
+  readonly note?: string;
+  readonly onText: (text: string) => void;
+}) {
+  return (
+    <label>
+      {label} {note && <span class="soft">{note}</span>}
+      <input autocomplete="off" {...input} onInput={(event) => onText(event.currentTarget.value)} />
+    </label>
+  );
 }
 
 const steps: readonly (readonly [unit: Intl.RelativeTimeFormatUnit, ms: number])[] = [
@@ -50,7 +126,9 @@ export function counted(count: number, one: string, many = `${one}s`): string {
   return `${count.toLocaleString('en')} ${count === 1 ? one : many}`;
 }
 
-/** Moves the focus to what has just appeared in place of the element that had it. */
+export const memories = (count: number): string => counted(count, 'memory', 'memories');
+
+/** Moves the focus to what has just appeared. */
 export function focused(element: HTMLElement | null): void {
   element?.focus();
 }

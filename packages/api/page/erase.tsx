@@ -1,83 +1,76 @@
 /** Delete a space, or forget those of its memories that have a tag. Both count first, and ask. */
-import { useState } from 'preact/hooks';
 import { optOutsIn } from '@engram/agents/opt-outs';
-import { Button, counted, focused, LinkButton, Problem } from './common.js';
+import { useState } from 'preact/hooks';
+import { useAction } from './actions.js';
+import { choose } from './address.js';
+import { counted, LinkButton, memories, Shown } from './common.js';
+import { closeDialog, openDialog, Question } from './dialog.js';
+import { earlierVersionsWithout } from './forgetting.js';
+import { useLoaded } from './loading.js';
 import { memory as node } from './node.js';
-import { errorOf } from './state.js';
 
-type Step =
-  | { readonly kind: 'rest' | 'counting' }
-  | { readonly kind: 'sure' | 'busy'; readonly total: number; readonly done: number };
-
-export function Erase({
-  space,
-  tag,
-  onErased,
-}: {
-  readonly space: string;
-  readonly tag: string | undefined;
-  readonly onErased: (news: string) => void;
-}) {
-  const [step, setStep] = useState<Step>({ kind: 'rest' });
-  const [problem, setProblem] = useState<ReturnType<typeof errorOf>>();
-  const [optOuts, setOptOuts] = useState(0);
-  const attempt = (work: () => Promise<void>): void => {
-    setProblem(undefined);
-    work().catch((error: unknown) => (setProblem(errorOf(error)), setStep({ kind: 'rest' })));
-  };
-  const count = async (): Promise<void> => {
-    setStep({ kind: 'counting' });
-    const total =
-      tag === undefined
-        ? (await node.deleteSpace(space, { dryRun: true })).memories
-        : (await node.forgetMatching({ tag }, { space })).matched;
-    if (tag === undefined)
-      setOptOuts((await optOutsIn((_space, after, limit) => node.list({ space, after, limit }), space)).length);
-    setStep({ kind: 'sure', total, done: 0 });
-  };
-  const erase = async (total: number): Promise<void> => {
-    const show = (done: number): void => setStep({ kind: 'busy', total, done });
-    show(0);
-    const news = tag === undefined ? await deleted(space) : await forgotten(space, tag, show);
-    setStep({ kind: 'rest' });
-    onErased(news);
-  };
-  return (
-    <div class="erase">
-      {step.kind === 'sure' ? (
-        <>
-          {tag === undefined
-            ? `Delete ${space} and its ${memories(step.total)}${optOuts > 0 ? `, with the opt-out of ${counted(optOuts, 'project')},` : ''} forever?`
-            : `Forget ${memories(step.total)} of ${space} with the tag ${tag} forever?`}
-          <Button class="danger" onClick={() => attempt(() => erase(step.total))}>
-            {tag === undefined ? 'Delete it' : 'Forget them'}
-          </Button>
-          {/* The harmless button gets the focus, so that a second Enter deletes nothing. */}
-          <button type="button" class="link" ref={focused} onClick={() => setStep({ kind: 'rest' })}>
-            Cancel
-          </button>
-        </>
-      ) : step.kind === 'busy' ? (
-        <progress aria-label="Removing memories" max={step.total} value={step.done} />
-      ) : (
-        <LinkButton disabled={step.kind === 'counting'} onClick={() => attempt(count)}>
-          {tag === undefined ? 'Delete this space' : 'Forget all with this tag'}
-        </LinkButton>
-      )}
-      <Problem error={problem} />
-    </div>
+export function Erase({ space, tag }: { readonly space: string; readonly tag: string }) {
+  return tag === '' ? (
+    <LinkButton onClick={() => openDialog(<DeleteSpace space={space} />)}>Delete this space</LinkButton>
+  ) : (
+    <LinkButton onClick={() => openDialog(<ForgetTag space={space} tag={tag} />)}>Forget all with this tag</LinkButton>
   );
 }
 
-async function deleted(space: string): Promise<string> {
-  await node.deleteSpace(space);
-  return `Deleted ${space}.`;
+function DeleteSpace({ space }: { readonly space: string }) {
+  const going = useLoaded(['going', space], async () => {
+    const { memories: total } = await node.deleteSpace(space, { dryRun: true });
+    const optOuts = await optOutsIn((_space, after, limit) => node.list({ space, after, limit }), space);
+    return { total, optOuts: optOuts.length };
+  });
+  const action = useAction(async () => {
+    await node.deleteSpace(space);
+    choose({ space: '' });
+    return { text: `Deleted ${space}.` };
+  }, closeDialog);
+  return (
+    <Question title={`Delete ${space} forever?`} yes="Delete it" no="Cancel" isReady={!!going.answer} action={action}>
+      <Shown loaded={going}>
+        {({ total, optOuts }) => (
+          <p>
+            It has {memories(total)}, counting earlier versions.
+            {optOuts > 0 && ` The opt-out of ${counted(optOuts, 'project')} goes too.`}
+          </p>
+        )}
+      </Shown>
+    </Question>
+  );
 }
 
-async function forgotten(space: string, tag: string, show: (done: number) => void): Promise<string> {
-  const done = await node.forgetMatching({ tag }, { space, confirm: true, onProgress: (sums) => show(sums.forgotten) });
-  const away = done.missingNodes.join(', ');
-  return `Forgot ${memories(done.forgotten)}.${away && ` What only ${away} may have was not seen: repeat this when all nodes are back.`}`;
+function ForgetTag({ space, tag }: { readonly space: string; readonly tag: string }) {
+  const [forgotten, setForgotten] = useState(0);
+  const going = useLoaded(['going', space, { tag }], async (signal) => {
+    const { matched } = await node.forgetMatching({ tag }, { space, signal });
+    return { matched, earlier: await earlierVersionsWithout(tag, space, signal) };
+  });
+  const action = useAction(async () => {
+    for (const id of going.answer!.earlier) await node.forget(id, { space });
+    const onProgress = (sums: { readonly forgotten: number }): void => setForgotten(sums.forgotten);
+    const result = await node.forgetMatching({ tag }, { space, confirm: true, onProgress });
+    choose({ tag: '' });
+    const away = result.missingNodes.join(', ');
+    const unseen = away && ` What only ${away} may have was not seen: repeat this when all nodes are back.`;
+    return { text: `Forgot ${memories(result.forgotten)}.${unseen}` };
+  }, closeDialog);
+  const title = `Forget all with the tag ${tag} forever?`;
+  return (
+    <Question title={title} yes="Forget them" no="Cancel" isReady={!!going.answer} action={action}>
+      <Shown loaded={going}>
+        {({ matched, earlier }) => (
+          <>
+            <p>
+              This takes {memories(matched)} of {space}
+              {earlier.length > 0 && `, and ${counted(earlier.length, 'earlier version')} without the tag`}.
+            </p>
+            {action.isBusy && <progress aria-label="Forgetting" max={matched} value={forgotten} />}
+          </>
+        )}
+      </Shown>
+    </Question>
+  );
 }
-
-const memories = (count: number): string => counted(count, 'memory', 'memories');

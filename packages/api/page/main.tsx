@@ -1,89 +1,97 @@
 /** The page of a node: its memories, and the cluster that it belongs to. */
+import { QueryClientProvider } from '@tanstack/preact-query';
 import { render } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
-import { LinkButton } from './common.js';
+import { useEffect } from 'preact/hooks';
+import { done } from './actions.js';
+import { addressOf, choice, followAddress, type Choice } from './address.js';
 import { Cluster } from './cluster.js';
+import { Button, LinkButton } from './common.js';
+import { dialog } from './dialog.js';
+import { KeyForm } from './key-form.js';
+import { answers, isSilent, needsKey, usePulse } from './loading.js';
 import { Memories } from './memories.js';
-import { ask, hasToken, storedKey, storeKey, takeKey } from './node.js';
+import { hasToken, storedKey, storeKey, takeKey } from './node.js';
 import { takeToken } from './playground.js';
-import { useLoaded } from './state.js';
 
 function Page() {
-  const [changes, setChanges] = useState(0);
-  const changeKey = (key?: string): void => (storeKey(key), setChanges(changes + 1));
-  // A valid key may ask for this, or is told that it may not.
-  const greeting = useLoaded((signal) => ask('/api/v1/spaces?limit=1', { signal }), [changes]);
-  const needsKey = greeting.error?.code === 'unauthenticated';
-  const isCluster = useHash() === '#cluster';
+  const { view, space, q } = choice.value;
+  const title = view === 'cluster' ? ['Cluster'] : [q, space];
+  useEffect(() => void (document.title = [...title, 'Engram'].filter(Boolean).join(' · ')));
   return (
     <>
       <header>
         <h1>Engram</h1>
         <nav aria-label="Views">
-          <a href="#" aria-current={isCluster ? undefined : 'page'}>
-            Memories
-          </a>
-          <a href="#cluster" aria-current={isCluster ? 'page' : undefined}>
-            Cluster
-          </a>
+          <ViewLink view="memories" label="Memories" />
+          <ViewLink view="cluster" label="Cluster" />
         </nav>
-        {storedKey() !== undefined && !needsKey && !hasToken() && (
-          <LinkButton onClick={() => changeKey()}>Forget the key</LinkButton>
+        {storedKey() !== undefined && !needsKey.value && !hasToken() && (
+          <LinkButton onClick={forgetKey}>Forget the key</LinkButton>
         )}
         {!hasToken() && <a href="/docs">API</a>}
       </header>
       <main>
-        {needsKey ? (
-          <KeyForm onKey={changeKey} />
-        ) : isCluster ? (
-          <Cluster key={`cluster ${changes}`} />
-        ) : (
-          <Memories key={`memories ${changes}`} />
-        )}
+        {needsKey.value ? <KeyForm /> : <View />}
+        <Done />
+        {dialog.value}
       </main>
     </>
   );
 }
 
-/** The part of the address after `#`, which names the view. */
-function useHash(): string {
-  const [hash, setHash] = useState(location.hash);
-  useEffect(() => {
-    // Whoever opens an address with a token where this page is open already changes only this part.
-    const follow = (): void => (takeToken() || takeKey() ? location.reload() : setHash(location.hash));
-    addEventListener('hashchange', follow);
-    return () => removeEventListener('hashchange', follow);
-  }, []);
-  return hash;
-}
-
-/** Asks for a key. */
-function KeyForm({ onKey }: { readonly onKey: (key: string) => void }) {
+function ViewLink({ view, label }: { readonly view: Choice['view']; readonly label: string }) {
   return (
-    <form
-      class="key"
-      onSubmit={(event) => {
-        event.preventDefault();
-        onKey(String(new FormData(event.currentTarget).get('key')).trim());
-      }}
-    >
-      <h2>This node asks for a key</h2>
-      <p class="soft">
-        {storedKey() === undefined ? '' : 'It does not know the one that you gave. '}
-        You see what the key may see. <code>engram keys create</code> makes one. It is forgotten when you close this
-        tab.
-      </p>
-      <label>
-        Key
-        <input name="key" type="password" required autocomplete="off" placeholder="engram_…" autofocus />
-      </label>
-      <button type="submit" class="primary">
-        Go on
-      </button>
-    </form>
+    <a href={addressOf({ ...choice.value, view })} aria-current={choice.value.view === view ? 'page' : undefined}>
+      {label}
+    </a>
   );
 }
 
-takeToken();
-takeKey();
-render(<Page />, document.body);
+function View() {
+  usePulse();
+  return (
+    <>
+      {isSilent.value && (
+        <p class="silent" role="alert">
+          <b>The node does not respond.</b> It has stopped, hangs or cannot be reached. This page keeps trying.
+        </p>
+      )}
+      {choice.value.view === 'cluster' ? <Cluster /> : <Memories />}
+    </>
+  );
+}
+
+/** Stays at the edge of the window, wherever the list is scrolled to. */
+function Done() {
+  return (
+    <div role="status">
+      {done.value && (
+        <p class="done">
+          {done.value.text}
+          <Button aria-label="Close the message" onClick={() => (done.value = undefined)}>
+            ×
+          </Button>
+        </p>
+      )}
+    </div>
+  );
+}
+
+/** Nothing that the key has read or typed stays in the page. */
+function forgetKey(): void {
+  storeKey();
+  location.reload();
+}
+
+const takeTokens = (): boolean => takeToken() || takeKey();
+
+takeTokens();
+followAddress();
+// Whoever opens an address with a token where this page is open already changes only the part after `#`.
+addEventListener('hashchange', () => (takeTokens() ? location.reload() : followAddress()));
+render(
+  <QueryClientProvider client={answers}>
+    <Page />
+  </QueryClientProvider>,
+  document.body,
+);

@@ -56,18 +56,27 @@ export function readsOf(space: string): MemoryReads {
   };
 }
 
+const askMs = 10_000;
+
 /** Asks for what the client has no call for. Rejects with an EngramError. */
 export async function ask<Answer>(path: string, init: RequestInit = {}): Promise<Answer> {
   const key = storedKey();
   const headers = { ...(key !== undefined && { authorization: `Bearer ${key}` }), ...init.headers };
-  let response: Response;
+  const late = AbortSignal.timeout(askMs);
+  const signal = init.signal ? AbortSignal.any([init.signal, late]) : late;
+  let answer: Answer & Partial<Wire<'ErrorAnswer'>>;
   try {
-    response = await fetch(path, { signal: AbortSignal.timeout(5_000), ...init, headers });
+    const response = await fetch(path, { ...init, headers, signal });
+    // Where a node is gone, a proxy responds with a page of its own.
+    answer = (await response.json()) as typeof answer;
+    if (response.ok) return answer;
   } catch (cause) {
-    throw new EngramError('unavailable', 'no node responds', { hint: 'This page tries again by itself.', cause });
+    throw noResponse(cause);
   }
-  const answer = (await response.json()) as Answer & Partial<Wire<'ErrorAnswer'>>;
-  if (response.ok || answer.error === undefined) return answer;
+  if (answer.error?.code === undefined) throw noResponse(answer);
   const { code, message, hint } = answer.error;
   throw new EngramError(code, message, { hint });
 }
+
+const noResponse = (cause: unknown): EngramError =>
+  new EngramError('unavailable', 'no node responds', { hint: 'Try again.', cause });

@@ -3,10 +3,11 @@ import type { Memory } from '@engram/client';
 import { shorten } from '@engram/kernel/internal/core';
 import { metadataKeys } from '@engram/memory/internal/choices';
 import { useState } from 'preact/hooks';
-import { LinkButton, Moment, Problem, sentence } from './common.js';
+import { LinkButton, Moment, Shown } from './common.js';
+import { sentence } from './errors.js';
+import { useLoaded } from './loading.js';
 import { metadataBeyondText } from './metadata-pairs.js';
 import { memory as node } from './node.js';
-import { useLoaded } from './state.js';
 
 /** The key, the author and the source, as the writer gave them. A source is never a link: nobody has checked it. */
 export function Origin({ memory: { metadata = {} } }: { readonly memory: Memory }) {
@@ -58,28 +59,30 @@ export function EarlierVersions({ memory }: { readonly memory: Memory }) {
 }
 
 function Versions({ of: { id, space } }: { readonly of: Memory }) {
-  const { answer, error } = useLoaded((signal) => node.history(id, { space, signal }), [id, space]);
-  const all = answer?.memories ?? [];
-  const position = all.findIndex((version) => version.id === id);
+  const history = useLoaded(['history', space, id], (signal) => node.history(id, { space, signal }));
+  const earlier = (all: readonly Memory[]): Memory[] => {
+    const position = all.findIndex((version) => version.id === id);
+    return all.slice(0, position).reverse();
+  };
   return (
-    <>
-      <Problem error={error} />
-      {all
-        .slice(0, position)
-        .reverse()
-        .map((version) => (
-          <div key={version.id}>
-            <p class="content">{version.content}</p>
-            <div class="about">
-              <Moment ms={version.whenMs} />
-              <Origin memory={version} />
+    <Shown loaded={history}>
+      {({ memories, missing }) => (
+        <>
+          {earlier(memories).map((version) => (
+            <div key={version.id}>
+              <p class="content">{version.content}</p>
+              <div class="about">
+                <Moment ms={version.whenMs} />
+                <Origin memory={version} />
+              </div>
+              <Metadata memory={version} />
             </div>
-            <Metadata memory={version} />
-          </div>
-        ))}
-      {answer?.missing.map((reason) => (
-        <p key={reason}>{sentence(reason)}</p>
-      ))}
-    </>
+          ))}
+          {missing.map((reason) => (
+            <p key={reason}>{sentence(reason)}</p>
+          ))}
+        </>
+      )}
+    </Shown>
   );
 }

@@ -2,30 +2,28 @@
 import { EngramError, type Memory } from '@engram/client';
 import { metadataKeys, pinnedTag } from '@engram/memory/internal/choices';
 import { expiryOf } from '@engram/memory/internal/core';
-import { earlierVersionsOf, inheritedMetadata, isPinOf } from '@engram/agents/corrections';
+import { inheritedMetadata } from '@engram/agents/corrections';
 import type { Wire } from '../src/http/types.js';
 import { optOutPrefix } from '@engram/agents/opt-outs';
-import { factsOf, laterValueOf, nextGenerationOf, originKeys, unpinnedIdOf } from '@engram/agents/origins';
+import { factsOf, nextGenerationOf, originKeys, unpinnedIdOf } from '@engram/agents/origins';
 import type { Target } from '@engram/agents/present-version';
 import type { Copy } from '@engram/agents/repeats/copies';
-import { withRepeats } from '@engram/agents/repeats/repeated-versions';
 import { exchangesStating } from '@engram/agents/stating-exchanges';
-import { ask, memory as node, readsOf, remember } from './node.js';
-import { storeVersion } from './versions.js';
+import { ask, memory as node, remember } from './node.js';
+import { storeVersion, withVector } from './versions.js';
 
-/** Stores a memory again with some changes. Only the API returns its vector. */
+/** Stores a memory again with some changes. */
 async function copy(
   space: string,
   { id, content, tags, whenMs }: Copy,
   changes: Parameters<typeof remember>[1],
 ): Promise<Memory> {
-  const { confidence, embedding } = await ask<Wire<'Memory'>>(
-    `/api/v1/memory/${encodeURIComponent(id)}?space=${space}&include=embedding`,
-  );
+  const { confidence, embedding } = await withVector(space, id);
   return remember(content, { space, tags, whenMs, confidence, ...(embedding && { embedding }), ...changes });
 }
 
-export function togglePin(shown: Memory): Promise<void> {
+/** Returns the id of the present version. */
+export function togglePin(shown: Memory): Promise<string> {
   const pins = !shown.tags.includes(pinnedTag);
   return storeVersion(shown, {
     draftFor: ({ older }) => toggled(older, pins),
@@ -48,9 +46,9 @@ function toggled({ id, content, tags, whenMs, metadata = {} }: Copy, pins: boole
   };
 }
 
-async function storeToggled(space: string, { older, made, idempotencyKey }: Target, pins: boolean): Promise<void> {
+async function storeToggled(space: string, { older, made, idempotencyKey }: Target, pins: boolean): Promise<string> {
   const { id, metadata = {} } = older;
-  if (older.tags.includes(pinnedTag) === pins) return;
+  if (older.tags.includes(pinnedTag) === pins) return id;
   const { policy } = await ask<Wire<'SpaceAnswer'>>(`/api/v1/spaces/${space}`);
   // A pinned version would outlive the new one, and come back. An opt-out must not expire.
   const mustGo =
@@ -81,31 +79,10 @@ async function storeToggled(space: string, { older, made, idempotencyKey }: Targ
       },
     });
   if (mustGo) await node.forget(id, { space });
+  return next.id;
 }
 
 /** Whether its own time of expiry has passed, so that only a pin keeps it. */
 export function isOverdue({ metadata = {} }: Memory): boolean {
   return (expiryOf({ metadata }) ?? Infinity) <= Date.now();
-}
-
-/** Also forgets the versions that Pin, Unpin and an agent's repeats have made it of, which would take its place. Returns how many exchanges of chats went too. */
-export async function forgetWithPins(memory: Memory): Promise<number> {
-  const { id, space, metadata } = memory;
-  const pins = [memory];
-  for (const earlier of earlierVersionsOf(metadata)) {
-    const version = await node.get(earlier, { space });
-    if (version === undefined) continue;
-    if (!isPinOf(pins.at(-1)!, version)) break;
-    pins.push(version);
-  }
-  const others = (await withRepeats(readsOf(space), pins)).slice(1).sort((a, b) => a.storedAtMs - b.storedAtMs);
-  // The shown version goes last, so that a forget that fails can be repeated.
-  const going = [...others.map((version) => version.id), id];
-  const exchanges = await exchangesStating(node, going, { space });
-  for (const each of going) await node.forget(each, { space });
-  if (await laterValueOf(id, (slot) => node.get(slot, { space })))
-    throw new EngramError('version_conflict', 'Its key has changed meanwhile, and was not forgotten.', {
-      hint: 'Load the page again to see its value.',
-    });
-  return exchanges.length;
 }

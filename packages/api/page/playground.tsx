@@ -1,9 +1,10 @@
 /** The buttons of `npm run cluster`, which break and heal nodes, and the count of what that loses. */
 import type { EngramError } from '@engram/client';
 import { useState } from 'preact/hooks';
-import { Button, Problem, sentence } from './common.js';
+import { Button, Problem } from './common.js';
+import { errorOf, sentence } from './errors.js';
+import { reload, useLoaded } from './loading.js';
 import { ask } from './node.js';
-import { errorOf, useLoaded } from './state.js';
 
 const tokenName = 'engram-playground';
 const everyMs = 1_000;
@@ -50,15 +51,18 @@ export interface Playground extends PlaygroundState {
 /** Undefined on the page of an ordinary node. */
 export function usePlayground(): Playground | undefined {
   const isHere = sessionStorage.getItem(tokenName) !== null;
-  const { answer, error, reload } = useLoaded(
+  const { answer, error } = useLoaded(
+    ['playground'],
     async (signal) => (isHere ? call('', { signal }) : undefined),
-    [],
     isHere ? everyMs : Infinity,
   );
   const [refusal, setRefusal] = useState<EngramError>();
   const act = (path: string): void => {
     setRefusal(undefined);
-    call(path, { method: 'POST' }).then(reload, (problem: unknown) => setRefusal(errorOf(problem)));
+    call(path, { method: 'POST' }).then(
+      () => reload('playground'),
+      (problem: unknown) => setRefusal(errorOf(problem)),
+    );
   };
   const shown = refusal ?? error;
   if (!isHere || (!answer && !shown)) return undefined;

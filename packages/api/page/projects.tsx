@@ -1,6 +1,8 @@
 /** The projects that memories belong to, and the choice of one. */
 import { EngramError, type Cue, type Memory } from '@engram/client';
 import { originKeys, personal } from '@engram/agents/origins';
+import { firstMs } from '@engram/common/zones';
+import { choice, choose } from './address.js';
 import { memory as node } from './node.js';
 
 export interface Project {
@@ -32,7 +34,7 @@ export async function findProjects(space: string, signal: AbortSignal): Promise<
       for (let known = -1; known < found.length && found.length <= projectsMax;) {
         known = found.length;
         const match = { ...kind, ...(known > 0 && { [originKeys.project]: { nin: found.map(({ id }) => id) } }) };
-        const { memories } = await node.recall({ afterMs: 0, match }, { space, limit: memoriesPerRound, signal });
+        const { memories } = await node.recall({ afterMs: firstMs, match }, { space, limit: memoriesPerRound, signal });
         found = distinct([...found, ...memories.map(({ memory }) => projectOf(memory))]);
       }
   } catch (error) {
@@ -54,28 +56,19 @@ export function labelOf({ id, name }: Project, all: readonly Project[]): string 
   return all.some((other) => other.name === name && other.id !== id) ? `${name} (${id.slice(0, 8)})` : name;
 }
 
-export function ProjectChoice({
-  projects,
-  chosen,
-  onChoose,
-}: {
-  readonly projects: readonly Project[];
-  readonly chosen: Project | undefined;
-  readonly onChoose: (project: Project | undefined) => void;
-}) {
-  if (projects.length === 0) return null;
+export function ProjectChoice({ projects }: { readonly projects: readonly Project[] }) {
+  const { project: chosen } = choice.value;
+  // The address may name a project that has no memory here.
+  const offered = distinct([...projects, chosen === '' ? undefined : { id: chosen, name: chosen }]);
+  if (offered.length === 0) return null;
   return (
-    <select
-      aria-label="Project"
-      value={chosen?.id ?? ''}
-      onChange={(event) => onChoose(projects.find(({ id }) => id === event.currentTarget.value))}
-    >
+    <select aria-label="Project" value={chosen} onChange={(event) => choose({ project: event.currentTarget.value })}>
       <option value="">All projects</option>
-      {projects
+      {offered
         .toSorted((a, b) => a.name.localeCompare(b.name))
         .map((project) => (
           <option key={project.id} value={project.id}>
-            {labelOf(project, projects)}
+            {labelOf(project, offered)}
           </option>
         ))}
     </select>

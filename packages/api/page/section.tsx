@@ -4,10 +4,10 @@ import { useState } from 'preact/hooks';
 import { earlierVersionsOf } from '@engram/agents/corrections';
 import { listAround } from '@engram/agents/mcp/ordered-list';
 import { filePrefixIn } from '@engram/agents/origins';
-import { LinkButton, Problem } from './common.js';
+import { LinkButton, Shown } from './common.js';
 import { headingsOf } from './content.js';
+import { useLoaded } from './loading.js';
 import { memory as node } from './node.js';
-import { useLoaded } from './state.js';
 
 const firstNotes = 12;
 
@@ -26,25 +26,31 @@ export function Section({ memory: { id, space, metadata } }: { readonly memory: 
 
 function Notes({ space, around }: { readonly space: string; readonly around: string }) {
   const [limit, setLimit] = useState(firstNotes);
-  const { answer, error } = useLoaded(
-    (signal) => listAround((range) => node.list({ space, signal, ...range }), around, limit),
-    [limit],
-  );
-  const notes = (answer?.memories ?? []).map((note) => ({ ...note, ...headingsOf(note) }));
+  const section = useLoaded(['section', space, around, limit], async (signal) => {
+    const page = await listAround((range) => node.list({ space, signal, ...range }), around, limit);
+    return { ...page, notes: page.memories.map((note) => ({ ...note, ...headingsOf(note) })) };
+  });
+  const readOn = (button: HTMLElement): void => {
+    button.closest('details')!.querySelector('summary')!.focus({ preventScroll: true });
+    setLimit(4 * limit);
+  };
   return (
-    <>
-      <Problem error={error} />
-      {notes.map(({ id, content, headings, bodyStart }, at) => (
-        <div key={id}>
-          {headings !== notes[at - 1]?.headings && <p class="headings">{headings}</p>}
-          <p class="content" aria-current={id === around || undefined}>
-            {content.slice(bodyStart)}
-            {answer!.superseded.includes(id) && <span class="soft"> (has a later version)</span>}
-          </p>
-        </div>
-      ))}
-      {answer?.partial === true && <p>The latest notes may be missing.</p>}
-      {answer?.next !== undefined && <LinkButton onClick={() => setLimit(4 * limit)}>Read on</LinkButton>}
-    </>
+    <Shown loaded={section}>
+      {({ notes, superseded, partial, next }) => (
+        <>
+          {notes.map(({ id, content, headings, bodyStart }, at) => (
+            <div key={id}>
+              {headings !== notes[at - 1]?.headings && <p class="headings">{headings}</p>}
+              <p class="content" aria-current={id === around || undefined}>
+                {content.slice(bodyStart)}
+                {superseded.includes(id) && <span class="soft"> (has a later version)</span>}
+              </p>
+            </div>
+          ))}
+          {partial === true && <p>The latest notes may be missing.</p>}
+          {next !== undefined && <LinkButton onClick={(event) => readOn(event.currentTarget)}>Read on</LinkButton>}
+        </>
+      )}
+    </Shown>
   );
 }

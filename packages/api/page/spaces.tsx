@@ -1,73 +1,107 @@
-/** The spaces beside the memories, one page at a time. */
-import type { SpaceList } from '@engram/client';
-import { useState } from 'preact/hooks';
+/** The spaces, with the number of their memories. */
+import type { Space, SpaceList } from '@engram/client';
+import { firstMs } from '@engram/common/zones';
+import { useEffect, useRef } from 'preact/hooks';
+import { choice, choose } from './address.js';
 import { Button } from './common.js';
+import { hitsMax } from './finding.js';
+import { useLoaded, useReloadAfter, type Loaded } from './loading.js';
 import { memory as node } from './node.js';
-import { useLoaded, type Loaded } from './state.js';
+import { Pages } from './pages.js';
 
 const spacesPerPage = 100;
+const everyMs = 2_000;
+const countedBytesMax = 1_048_576;
 
-export interface SpacePages extends Loaded<SpaceList> {
-  /** Undefined on the first page. */
-  readonly toPrevious: (() => void) | undefined;
-  /** Undefined on the last page. */
-  readonly toNext: (() => void) | undefined;
-}
-
-export function useSpacePages(): SpacePages {
-  /** Behind which name each page up to the current one begins, except for the first. */
-  const [starts, setStarts] = useState<readonly string[]>([]);
-  const after = starts.at(-1);
-  const loaded = useLoaded(
-    (signal) => node.spaces({ limit: spacesPerPage, ...(after !== undefined && { after }), signal }),
-    [after],
-    10_000,
+export function useSpaces(): Loaded<SpaceList> {
+  const { spaces_after: after } = choice.value;
+  return useLoaded(
+    ['spaces', after],
+    (signal) => node.spaces({ limit: spacesPerPage, ...(after && { after }), signal }),
+    everyMs,
   );
-  const next = loaded.answer?.next;
-  return {
-    ...loaded,
-    toPrevious: after === undefined ? undefined : () => setStarts(starts.slice(0, -1)),
-    // The answer is that of the page before until the current one has arrived.
-    toNext: next === undefined ? undefined : () => setStarts(next > (after ?? '') ? [...starts, next] : starts),
-  };
 }
 
-export function Spaces({
-  pages: { answer, toPrevious, toNext },
-  chosen,
-  onChoose,
-}: {
-  readonly pages: SpacePages;
-  readonly chosen: string;
-  readonly onChoose: (space: string) => void;
-}) {
-  const spaces = answer?.spaces ?? [];
-  const isPaged = toPrevious !== undefined || toNext !== undefined;
-  const all = isPaged ? undefined : spaces.reduce((sum, { memories }) => sum + memories, 0);
-  const entries = [{ space: '*', memories: all }, ...spaces.filter(({ memories }) => memories > 0)];
+interface Count {
+  readonly memories: number;
+  /** Otherwise it includes earlier versions, which no list shows. */
+  readonly isExact: boolean;
+}
+
+/** A node counts every version. The spaces that one small recall can hold are counted as the list shows them. */
+async function countsOf(spaces: readonly Space[], signal: AbortSignal): Promise<Record<string, Count>> {
+  const counts = new Map(spaces.map(({ space, memories }) => [space, { memories, isExact: false }]));
+  const small = smallestOf(spaces);
+  if (small.length > 0) {
+    const { memories, partial } = await node.recall({ afterMs: firstMs }, { space: small, limit: hitsMax, signal });
+    const bySpace = Map.groupBy(memories, ({ memory }) => memory.space);
+    for (const space of partial ? [] : small)
+      counts.set(space, { memories: bySpace.get(space)?.length ?? 0, isExact: true });
+  }
+  return Object.fromEntries(counts);
+}
+
+function smallestOf(spaces: readonly Space[]): string[] {
+  const names: string[] = [];
+  let [memories, bytes] = [0, 0];
+  for (const each of spaces.toSorted((a, b) => a.bytes - b.bytes)) {
+    memories += each.memories;
+    bytes += each.bytes;
+    if (memories > hitsMax || bytes > countedBytesMax) break;
+    names.push(each.space);
+  }
+  return names;
+}
+
+export function Spaces({ loaded: { answer, isOutdated } }: { readonly loaded: Loaded<SpaceList> }) {
+  const { space: chosen, spaces_after: after } = choice.value;
+  const heading = useRef<HTMLHeadingElement>(null);
+  const row = useRef<HTMLUListElement>(null);
+  const filled = answer?.spaces.filter(({ memories }) => memories > 0) ?? [];
+  const { answer: counts } = useLoaded(['counts', after, answer !== undefined], (signal) => countsOf(filled, signal));
+  useReloadAfter(answer, 'counts');
+  const isWhole = answer?.partial === false && answer.next === undefined && after === '';
+  // The chosen space may be empty, or on another page.
+  const names = new Set([...filled.map(({ space }) => space), ...(chosen ? [chosen] : [])]);
+  // On a telephone, the spaces are a row that scrolls.
+  useEffect(() => {
+    const button = row.current!.querySelector<HTMLElement>('[aria-pressed="true"]')!;
+    row.current!.scrollLeft = button.offsetLeft - button.offsetHeight;
+  }, [chosen, answer === undefined, counts === undefined]);
   return (
-    <nav class="spaces" aria-label="Spaces">
-      <h2>Spaces</h2>
-      <ul>
-        {toPrevious && <Turn label="← Previous spaces" onClick={toPrevious} />}
-        {entries.map(({ space, memories }) => (
-          <li key={space}>
-            <Button aria-pressed={space === chosen} onClick={() => onChoose(space)}>
-              <span>{space === '*' ? 'All' : space}</span>
-              <span class="count">{memories?.toLocaleString('en')}</span>
-            </Button>
-          </li>
+    <nav class={isOutdated ? 'spaces outdated' : 'spaces'} aria-label="Spaces">
+      <h2 ref={heading} tabIndex={-1}>
+        Spaces
+      </h2>
+      <ul ref={row}>
+        <Entry space="" count={isWhole && counts ? sumOf(Object.values(counts)) : undefined} />
+        {[...names].map((space) => (
+          <Entry key={space} space={space} count={counts && Object.hasOwn(counts, space) ? counts[space] : undefined} />
         ))}
-        {toNext && <Turn label="Next spaces →" onClick={toNext} />}
       </ul>
+      {answer?.partial && <p class="soft">Some spaces may be missing.</p>}
+      <Pages of="spaces" cursor="spaces_after" next={answer?.next} onTurn={() => heading.current!.focus()} />
     </nav>
   );
 }
 
-function Turn({ label, onClick }: { readonly label: string; readonly onClick: () => void }) {
+function sumOf(counts: readonly Count[]): Count {
+  const memories = counts.reduce((sum, count) => sum + count.memories, 0);
+  return { memories, isExact: counts.every(({ isExact }) => isExact) };
+}
+
+function Entry({ space, count }: { readonly space: string; readonly count: Count | undefined }) {
   return (
     <li>
-      <Button onClick={onClick}>{label}</Button>
+      <Button aria-pressed={space === choice.value.space} onClick={() => choose({ space })}>
+        <span>{space || 'All'}</span>{' '}
+        {count && (
+          <span class="count" title={count.isExact ? undefined : 'At most: earlier versions are counted too'}>
+            {!count.isExact && '≤ '}
+            {count.memories.toLocaleString('en')}
+          </span>
+        )}
+      </Button>
     </li>
   );
 }

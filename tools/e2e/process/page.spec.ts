@@ -1,81 +1,19 @@
-/** The page at `/` in a real browser. */
+/** The page at `/` in a real browser. The tests in `page/` share its browser and its node, and `longer/page.spec.ts` has more. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Browser, BrowserContext, Page } from 'playwright-core';
-import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { missingBrowser, startBrowser } from '../harness/browser.js';
-import { engramCommand, nodeOfAgents, startServerProcess, type ServerProcess } from '../harness/server-process.js';
+import { expect, onTestFinished, test } from 'vitest';
+import { missingBrowser } from '../harness/browser.js';
+import { complaints, store, tabTo, usePages } from '../harness/page-visits.js';
+import { engramCommand, nodeOfAgents, startServerProcess } from '../harness/server-process.js';
+import { testKeepingData } from './page/keeping-data.js';
+import { testOutages } from './page/outages.js';
+import { testTours } from './page/tours.js';
+
 const inBrowser = test.skipIf(missingBrowser !== undefined);
-
-const directory = mkdtempSync(join(tmpdir(), 'engram-page-'));
-let browser: Browser;
-let context: BrowserContext;
-let open: ServerProcess;
-let keyed: ServerProcess;
-beforeAll(async () => {
-  if (missingBrowser !== undefined) return;
-  [browser, open, keyed] = await Promise.all([
-    startBrowser(),
-    startServerProcess({ dataDirectory: join(directory, 'open') }),
-    startServerProcess({ dataDirectory: join(directory, 'keyed'), environment: { ENGRAM_SERVER_AUTH_MODE: 'keys' } }),
-  ]);
-  context = await browser.newContext();
-  context.setDefaultTimeout(60_000);
-  // A window costs far more CPU than a tab. This tab keeps the window open between the tests.
-  await context.newPage();
-});
-afterAll(async () => {
-  await browser?.close();
-  await Promise.all([open, keyed].map((server) => server?.kill('SIGTERM')));
-  rmSync(directory, { recursive: true, force: true });
-});
-
-/** What the page should never cause: messages on the console, and requests to others. */
-const complaints: string[] = [];
-afterEach(() => expect(complaints.splice(0)).toEqual([]));
-
-interface Screen {
-  readonly colorScheme?: 'light' | 'dark';
-  readonly viewport?: { readonly width: number; readonly height: number };
-}
-
-async function visit(
-  { url }: Pick<ServerProcess, 'url'>,
-  { colorScheme, viewport }: Screen = {},
-  path = '/',
-): Promise<Page> {
-  const page = await context.newPage();
-  if (colorScheme) await page.emulateMedia({ colorScheme });
-  if (viewport) await page.setViewportSize(viewport);
-  page.on('console', (message) => complaints.push(message.text()));
-  page.on('pageerror', (error) => complaints.push(error.message));
-  page.on('dialog', (dialog) => (complaints.push(`dialog: ${dialog.message()}`), void dialog.dismiss()));
-  page.on('request', (request) => {
-    if (!request.url().startsWith(`${url}/`) && !request.url().startsWith('data:')) complaints.push(request.url());
-  });
-  await page.goto(url + path);
-  return page;
-}
-
-async function store({ url }: Pick<ServerProcess, 'url'>, memory: object, key?: string): Promise<void> {
-  const headers = { 'content-type': 'application/json', ...(key !== undefined && { authorization: `Bearer ${key}` }) };
-  const { status } = await fetch(`${url}/api/v1/memory`, { method: 'POST', headers, body: JSON.stringify(memory) });
-  expect(status).toBe(201);
-}
-
-async function tabTo(page: Page, name: string): Promise<void> {
-  const isThere = () =>
-    page.evaluate<string | null>(
-      `document.activeElement.getAttribute('aria-label') ?? document.activeElement.textContent`,
-    );
-  for (let steps = 0; (await isThere()) !== name; steps++) {
-    if (steps > 40) throw new Error(`the tab key does not lead to ${name}`);
-    await page.keyboard.press('Tab');
-  }
-}
+const pages = usePages();
+const { directory, node: open, visit } = pages;
 
 inBrowser(
   'the keyboard alone adds a memory, finds it, shows why, and forgets it',
@@ -102,19 +40,17 @@ inBrowser(
     await keyboard.press('Enter');
     await page.getByLabel('What is right?').fill('Caroline adopted a black cat called Ash');
     await keyboard.press('Control+Enter');
-    await page.getByText('Earlier versions').waitFor();
+    await page.getByText('Corrected.').waitFor();
     expect(await page.locator('.hits > li').allTextContents()).toEqual([expect.stringContaining('a black cat')]);
 
-    for (const colour of ['black', 'grey']) {
-      await page.locator('.hits > li', { hasText: colour }).waitFor();
-      await reach('Forget');
-      await keyboard.press('Enter');
-      await page.getByText('Forever?').waitFor();
-      await keyboard.press('Enter');
-      await page.getByText('Forgotten.').waitFor();
-    }
+    await reach('Forget');
+    await keyboard.press('Enter');
+    await page.getByText('1 other version').waitFor();
+    await reach('Forget it');
+    await keyboard.press('Enter');
+    await page.getByText('Forgotten.').waitFor();
     await page.getByText('No memory answers this.').waitFor();
-    expect(await page.evaluate('document.activeElement.role')).toBe('status');
+    await page.locator('.list:focus').waitFor();
     await page.close();
   },
 );
@@ -193,7 +129,7 @@ inBrowser(
     await page.getByRole('option', { name: 'billing' }).waitFor({ state: 'attached' });
     await tabTo(page, 'Project');
     await page.keyboard.press('ArrowDown');
-    await page.getByText('3 memories, latest first').waitFor();
+    await page.getByText('3 memories, newest first').waitFor();
     await page.getByRole('searchbox').fill('backups');
     await page.getByText('best first').waitFor();
     await press('Open in its section');
@@ -207,13 +143,13 @@ inBrowser(
 
     await page.getByRole('searchbox').focus();
     await press('Pin');
-    await hits.first().getByRole('button', { name: 'Unpin' }).waitFor();
+    await hits.and(page.locator(':focus')).getByRole('button', { name: 'Unpin' }).waitFor();
     expect(await hits.first().textContent()).toMatch(/Backups run nightly.*billing.*years ago.*runbook.md.*pinned/);
     await press('Unpin');
-    await hits.first().getByRole('button', { name: 'Pin', exact: true }).waitFor();
+    await hits.and(page.locator(':focus')).getByRole('button', { name: 'Pin', exact: true }).waitFor();
     await press('Forget');
-    await page.getByText('Forever?').waitFor();
-    await page.keyboard.press('Enter');
+    await page.getByText('2 other versions').waitFor();
+    await press('Forget it');
     await page.getByText('No memory answers this.').waitFor();
     await page.close();
   },
@@ -239,7 +175,7 @@ inBrowser.each(['light', 'dark'] as const)(
     await store(open, { content: `A ${'long'.repeat(60)} word`, tags: ['telephone'] });
     for (const path of ['/', '/#cluster']) {
       const page = await visit(open, { colorScheme, viewport: { width: 360, height: 740 } }, path);
-      await page.getByText(path === '/' ? 'latest first' : 'One node, which runs alone').waitFor();
+      await page.getByText(path === '/' ? 'newest first' : 'One node, which runs alone').waitFor();
       expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(360);
       const [text, ground] = await page.evaluate<number[]>(
         `['color', 'backgroundColor'].map((name) => Number(/\\d+/.exec(getComputedStyle(document.documentElement)[name])))`,
@@ -255,6 +191,10 @@ inBrowser(
   'where keys are wanted, the page asks for one, shows what it may see, and forgets it with the tab',
   { meta: { skipReason: missingBrowser } },
   async () => {
+    const environment = { ENGRAM_SERVER_AUTH_MODE: 'keys' };
+    const keyed = await startServerProcess({ dataDirectory: join(directory, 'keyed'), environment });
+    onTestFinished(async () => void (await keyed.kill('SIGKILL')));
+    await expect.poll(() => existsSync(join(directory, 'keyed/local-access.json'))).toBe(true);
     const access = JSON.parse(readFileSync(join(directory, 'keyed/local-access.json'), 'utf8')) as {
       readonly key: string;
     };
@@ -299,8 +239,7 @@ inBrowser(
     const page = await visit({ url }, {}, `/${hash}`);
     await page.getByText('The lamp is tested on Mondays').waitFor();
     expect(page.url()).toBe(`${url}/#`);
-    await page.getByRole('button', { name: 'Forget', exact: true }).click();
-    await page.keyboard.press('Enter');
+    for (const name of ['Forget', 'Forget it']) await page.getByRole('button', { name, exact: true }).click();
     await page.getByText('Forgotten.').waitFor();
     await page.close();
     command.kill('SIGINT');
@@ -342,7 +281,7 @@ inBrowser('every control works through engram page', { meta: { skipReason: missi
   await page.reload();
   await see('Kept past its expiry');
   await click('Show all', 'Show more');
-  await see('26 memories, latest first');
+  await see('26 memories, newest first');
   await page.getByRole('combobox', { name: 'Project' }).selectOption('id-billing');
   await page.getByText('harbour').waitFor({ state: 'detached' });
   await page.getByRole('searchbox').fill('backups');
@@ -355,6 +294,7 @@ inBrowser('every control works through engram page', { meta: { skipReason: missi
   await click('Correct', 'Cancel', 'Correct');
   await page.getByLabel('What is right?').fill('Backups run hourly');
   await click('Store the correction');
+  await see('Corrected.');
   await page.locator('.content', { hasText: 'hourly' }).waitFor();
   await page.getByText('Earlier versions').click();
   await see('nightly');
@@ -365,13 +305,19 @@ inBrowser('every control works through engram page', { meta: { skipReason: missi
   await click('Add');
   await page.getByLabel('What happened?').fill('Invoices go out on Fridays');
   await page.getByLabel('Tags').fill('mail');
-  await click('Store in billing', 'Only the tag mail');
-  await see('1 memory, latest first');
+  await click('Store in default', 'Only the tag mail');
+  await see('1 memory, newest first');
   await page.getByRole('combobox', { name: 'Project' }).selectOption('');
   await click('Only the project billing', 'Only pinned');
   await see('No memories.');
   await page.getByRole('combobox', { name: 'Project' }).selectOption('');
-  await click(/without the tag pinned/, /^default/, 'Only the tag mail', 'Forget all with this tag', 'Forget them');
+  await click(
+    /Remove the filter Tag: pinned/,
+    /^default/,
+    'Only the tag mail',
+    'Forget all with this tag',
+    'Forget them',
+  );
   await see('Forgot 1 memory.');
   await click('Delete this space', 'Cancel', 'Delete this space', 'Delete it');
   await see('Deleted default.');
@@ -396,25 +342,37 @@ inBrowser(
     const button = (user: string, name: string) => hitOf(user).getByRole('button', { name, exact: true });
     async function correct(user: string) {
       await button(user, 'Correct').click();
-      await hitOf(user).getByRole('textbox').fill('Graz');
-      await button(user, 'Store the correction').click();
+      await page.getByLabel('What is right?').fill('Graz');
     }
+    const answer = (name: string) => page.getByRole('dialog').getByRole('button', { name }).click();
     expect(await hitOf('u2').locator('.metadata dd').textContent()).toBe('u2');
     await correct('u1');
+    await answer('Store the correction');
     await hitOf('u1').locator('.content', { hasText: 'Graz' }).waitFor();
     await button('u1', 'Pin').click();
     await button('u1', 'Unpin').waitFor();
     expect(await get('u1')).toMatchObject({ content: 'Graz', tags: ['pinned'], metadata: { user: 'u1' } });
-    for (const name of ['Forget', 'Forget it']) await button('u1', name).click();
+    await button('u1', 'Forget').click();
+    await answer('Forget it');
     await hitOf('u1').waitFor({ state: 'detached' });
 
-    await put('u2', 'Turin');
     await correct('u2');
-    await hitOf('u2').getByText('has changed, and now says “Turin”').waitFor();
-    for (const name of ['Forget', 'Forget it']) await button('u2', name).click();
-    await hitOf('u2').getByText('was not forgotten').waitFor();
-    expect(await get('u2')).toMatchObject({ content: 'Turin' });
-    expect(complaints.splice(0)).toEqual([expect.stringContaining('404'), expect.stringContaining('404')]);
+    await put('u2', 'Turin');
+    await answer('Store the correction');
+    await page.getByText('has changed, and now says “Turin”').waitFor();
+    await answer('Cancel');
+    await hitOf('u2').getByText('Turin').waitFor();
+    await button('u2', 'Forget').click();
+    await page.getByRole('button', { name: 'Forget it', disabled: false }).waitFor();
+    await put('u2', 'Porto');
+    await answer('Forget it');
+    await page.getByText('was not forgotten').waitFor();
+    expect(await get('u2')).toMatchObject({ content: 'Porto' });
+    expect(complaints.splice(0).filter((complaint) => !complaint.includes('404'))).toEqual([]);
     await page.close();
   },
 );
+
+testKeepingData(pages);
+testTours(pages);
+testOutages(pages);

@@ -110,7 +110,7 @@ test.skipIf(missingBrowser !== undefined)(
     await picture('broken');
 
     await press('Cut off node-2');
-    await page.getByText('node-1 does not reach a majority, so it takes no writes.').waitFor();
+    await page.getByText('Reads and writes fail: node-1 does not reach a majority.').waitFor();
     await press('Stop node-1');
     await page.getByText('Node-1 is the last that runs.').waitFor();
     await press('Heal node-2');

@@ -5,6 +5,7 @@ import config from '../vitest.config.js';
 export default mergeConfig(config, {
   test: {
     env: { ENGRAM_CLUSTER_PLACEMENT_PARTITIONS: '64' },
-    exclude: process.env['TEST_TIER'] === 'slow' && !process.env['TEST_NIGHTLY'] ? ['playground.spec.ts'] : [],
+    exclude:
+      process.env['TEST_TIER'] === 'slow' && !process.env['TEST_NIGHTLY'] ? ['playground.spec.ts', 'page.spec.ts'] : [],
   },
 });

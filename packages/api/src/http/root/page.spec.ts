@@ -33,5 +33,5 @@ test('the page loads its own files only, and is small', async () => {
     [200, 'text/css; charset=utf-8'],
     [200, 'text/javascript; charset=utf-8'],
   ]);
-  expect(answers.reduce((sum, { rawPayload }) => sum + rawPayload.length, 0)).toBeLessThan(91 * 1024);
+  expect(answers.reduce((sum, { rawPayload }) => sum + rawPayload.length, 0)).toBeLessThan(180 * 1024);
 });
