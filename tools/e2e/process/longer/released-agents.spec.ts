@@ -45,8 +45,9 @@ test('its sessions open as before, and one correction ends what it has stored tw
     'Answer in German',
     'In every project, sign commits',
     'Never force-push',
+    'The queue is NATS',
   ];
-  const [monday, friday, queue, opens, german, sign, push] = texts;
+  const [monday, friday, queue, opens, german, sign, push, nats] = texts;
   /** Which fact each line of each project's session has. */
   const sessions = (program) =>
     projects.map((project) =>
@@ -72,7 +73,10 @@ test('its sessions open as before, and one correction ends what it has stored tw
 
   await asAgent(present, 'shop', async (remember) => {
     expect(sessions(present)).toEqual(before);
-    await remember('The queue is NATS', { supersedes: twice });
+    await remember(nats, { supersedes: twice });
   });
-  expect(sessions(present)).toEqual(before.map((lines) => lines.filter((text) => text !== queue)));
+  expect(sessions(present).map((lines) => lines.toSorted())).toEqual([
+    [friday, nats, german, sign, push].sort(),
+    before[1].toSorted(),
+  ]);
 });
