@@ -66,3 +66,7 @@ test.each([
 ])('%s is reported, and the others are read', async (_name, content, expected) => {
   expect(await read(content, 100, 1_000)).toEqual(expected);
 });
+
+test('a comment is no damage in the first line, but is between chats', async () => {
+  expect(await read(`// Saved\n[${one},// Saved\n${other}]`, 100)).toEqual([one, 'not-json', other]);
+});

@@ -18,6 +18,8 @@ const stringBufferSize = 8_192;
 const gapCharactersMax = 256;
 /** White space, a fence of Markdown, the byte order mark of a joined file, and the end of a file of DOS. */
 const blank = /[ \t\r\n\x1a]+|```[a-z]*|\xef\xbb\xbf/g;
+/** Only at the start of the text. */
+const comment = /^\/\/[^\0\n]*\n/;
 
 /** Every byte of the source is in an object, in damage, or punctuation. At most `bytesMax` are held. */
 export async function* conversationsIn(source: AsyncIterable<Buffer>, bytesMax: number): AsyncGenerator<Found> {
@@ -77,8 +79,9 @@ async function skipToObject(bytes: Bytes): Promise<{ gap: string; isAtEnd: boole
   let gap = '';
   for (let piece = await bytes.take(); piece !== undefined; piece = await bytes.take()) {
     const at = piece.indexOf('{');
-    if (gap.length < gapCharactersMax)
-      gap += piece.toString('latin1', 0, at === -1 ? undefined : at).replace(blank, '');
+    const skipped = piece.toString('latin1', 0, at === -1 ? undefined : at);
+    const isAtStart = bytes.offset === piece.length;
+    if (gap.length < gapCharactersMax) gap += (isAtStart ? skipped.replace(comment, '') : skipped).replace(blank, '');
     if (at === -1) continue;
     bytes.putBack([piece.subarray(at)]);
     return { gap, isAtEnd: false };
