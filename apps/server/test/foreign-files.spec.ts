@@ -207,7 +207,8 @@ test.each([
   ['note,tags\n', 'csv', 'no row of data'],
   ['# Ideas\n', 'markdown', 'no paragraph'],
   ['{"results":[]}', 'mem0', 'no memory'],
-  ['{"type":"response_item","payload":{"role":"user","content":"Hi"}}\n', 'transcript', 'no exchange'],
+  ['{"type":"response_item","payload":{"role":"user","content":"Hi"}}\n', 'transcript', 'a session of Codex'],
+  ['{"type":"summary"}\n', 'transcript', 'no exchange'],
 ])('%j fails, because it has nothing to store, but a blank file does not', async (text, form, why) => {
   const { engram } = newSpace();
   const argv = ['import', '-', '--from', form];
