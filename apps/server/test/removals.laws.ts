@@ -136,9 +136,11 @@ async function newWorld(seed: number) {
     const all = await lab.list(space);
     const memories = new Map(all.map(({ id, superseded }) => [id, superseded !== true]));
     const corrected = new Set(all.flatMap(({ content, superseded }) => (superseded ? content : [])));
-    for (const { id, content, superseded } of all)
-      if (!superseded && corrected.has(content))
-        memories.set(id, (await tools.call('list_memories', { id })).memories[0].superseded !== true);
+    for (const { id, content, superseded, metadata } of all) {
+      if (superseded || !corrected.has(content)) continue;
+      const listed = await tools.call('list_memories', { id, project: metadata?.['engram_project'] });
+      memories.set(id, listed.memories[0].superseded !== true);
+    }
     return memories;
   }
   return {
