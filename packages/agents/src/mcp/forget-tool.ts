@@ -11,7 +11,7 @@ import { isStatement } from '../repeats/statements.js';
 import { exchangesStating } from '../stating-exchanges.js';
 import { whatAForgetTakes, type Taken } from '../what-a-forget-takes.js';
 import { isInReach, safeToForget } from './offered-copies.js';
-import { flag, text, texts, toolArguments } from './tool-arguments.js';
+import { flag, text, texts } from './tool-arguments.js';
 import {
   idOf,
   loadCore,
@@ -25,6 +25,7 @@ import {
 } from './tool-call.js';
 import { resolveNames } from './tool-names.js';
 import { memory, named, textsOf } from './tool-results.js';
+import { toolSchemas } from './tool-schemas.js';
 import {
   aboutPresentVersion,
   forgottenAtOnceMax,
@@ -60,15 +61,16 @@ type Given = z.infer<z.ZodObject<typeof inputs>> & { readonly space?: string | u
 type Forgotten = z.infer<typeof output>;
 type Advice = Pick<Forgotten, 'same_text' | 'similar' | 'warning'>;
 
-export function registerForget({ server, space, run }: Toolbox): void {
+const schemas = toolSchemas({ ...inputs, project: otherProject }, output);
+
+export function registerForget({ server, isLocked, run }: Toolbox): void {
   server.registerTool(
     'forget',
     {
       title: 'Forget',
       description:
         'Deletes a memory and its earlier versions for good. Other records with its text stay, and are named.',
-      inputSchema: toolArguments({ ...inputs, project: otherProject, space }),
-      outputSchema: output,
+      ...schemas(isLocked),
       annotations: { readOnlyHint: false, destructiveHint: true, idempotentHint: true, openWorldHint: false },
     },
     (given, context) => run(context, given, (call) => forget(call, given)),

@@ -11,7 +11,6 @@ import { LostTexts } from './lost-texts.js';
 import { Reach } from './reach.js';
 import { registerRecall } from './recall-tool.js';
 import { registerRemember } from './remember-tool.js';
-import { text } from './tool-arguments.js';
 import type { Toolbox, ToolMemories } from './tool-call.js';
 import { answered, sourceMax } from './tool-results.js';
 
@@ -58,9 +57,7 @@ export function memoryTools(
   const lost = new LostTexts(warn);
   const toolbox: Toolbox = {
     server,
-    space: text()
-      .optional()
-      .describe(lockedSpace === undefined ? 'Default: the usual space' : 'Leave it out'),
+    isLocked: lockedSpace !== undefined,
     async run(context, given, work, stores) {
       const client = await clients.of(context, stores === undefined ? undefined : () => lost.add(stores));
       if ('resultType' in client) return client;

@@ -20,7 +20,7 @@ import { correctionOrigin, newOrigin } from './new-origin.js';
 import { alsoReplacing, beforePinning, enriched, versionsRepeatedBy, withDetailsOf } from './next-version.js';
 import { endedByCorrecting, isInReach, safeToForget } from './offered-copies.js';
 import { knownCopies, similarMemories, unchangedBy } from './repeated-writes.js';
-import { text, texts, toolArguments } from './tool-arguments.js';
+import { text, texts } from './tool-arguments.js';
 import {
   idOf,
   liesElsewhere,
@@ -38,6 +38,7 @@ import {
 } from './tool-call.js';
 import { resolveNames } from './tool-names.js';
 import { fields, memory, named, sourceMax, textsOf, timestamp } from './tool-results.js';
+import { toolSchemas } from './tool-schemas.js';
 import {
   foreignWarning,
   maskedStart,
@@ -84,18 +85,18 @@ const output = z.object({
 
 type Given = z.infer<z.ZodObject<typeof inputs>> & Partial<Record<'project' | 'space', string | undefined>>;
 
-export function registerRemember({ server, space, run }: Toolbox): void {
+const schemas = toolSchemas(
+  { ...inputs, project: otherProject.describe('Only with supersedes: the other project of that memory') },
+  output,
+);
+
+export function registerRemember({ server, isLocked, run }: Toolbox): void {
   server.registerTool(
     'remember',
     {
       title: 'Remember',
       description: 'Stores a fact, decision or event as one self-contained text.',
-      inputSchema: toolArguments({
-        ...inputs,
-        project: otherProject.describe('Only with supersedes: the other project of that memory'),
-        space,
-      }),
-      outputSchema: output,
+      ...schemas(isLocked),
       annotations: { readOnlyHint: false, destructiveHint: false, idempotentHint: false, openWorldHint: false },
     },
     (given, context) => run(context, given, (call) => remember(call, given), given.content),

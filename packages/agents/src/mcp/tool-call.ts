@@ -41,8 +41,8 @@ export interface ToolCall {
 /** What a tool is registered with. */
 export interface Toolbox {
   readonly server: McpServer;
-  /** The argument that names a space. */
-  readonly space: z.ZodOptional<ReturnType<typeof text>>;
+  /** Whether the connection can use only one space. */
+  readonly isLocked: boolean;
   /** Finds out who calls, runs the work, and makes a result of its value or its error. */
   readonly run: (
     context: ServerContext,
