@@ -7,7 +7,7 @@ import { signal } from '@preact/signals';
 import { useAction } from './actions.js';
 import { choice } from './address.js';
 import { Field, focused, Form } from './common.js';
-import { mistake } from './errors.js';
+import { errorOf, mistake } from './errors.js';
 import { memory as node } from './node.js';
 import type { Project } from './projects.js';
 import { tagsIn } from './tags.js';
@@ -94,10 +94,22 @@ async function storeOnce(typed: Draft): Promise<StoredMemory> {
       throw mistake(message, 'Cancel and correct that memory, or store this as a second one.');
     }
   }
-  sent = { id: sent?.id ?? ids.next(Date.now()), draft: typed };
+  const unsure = sent;
+  sent = { id: unsure?.id ?? ids.next(Date.now()), draft: typed };
   const metadata = project && {
     ...projectMetadata({ name: project.name, ids: [project.id] }),
     [originKeys.remembered]: true,
   };
-  return node.remember(content.trim(), { id: sent.id, space, tags: tagsIn(tags), ...(metadata && { metadata }) });
+  try {
+    return await node.remember(content.trim(), {
+      id: sent.id,
+      space,
+      tags: tagsIn(tags),
+      ...(metadata && { metadata }),
+    });
+  } catch (error) {
+    // A refusal has stored nothing, and its space may be one that the key cannot read either.
+    if (errorOf(error).details['indeterminate'] !== true) sent = unsure;
+    throw error;
+  }
 }

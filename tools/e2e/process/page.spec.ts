@@ -212,6 +212,13 @@ inBrowser(
     await page.getByLabel('Key').fill(key);
     await page.getByRole('button', { name: 'Go on' }).click();
     await page.getByText('The shop opens at nine').waitFor();
+    await page.getByRole('button', { name: 'Add', exact: true }).click();
+    await page.getByLabel('What happened?').fill('It closes at six');
+    await page.getByRole('button', { name: 'Store in default' }).click();
+    await page.getByRole('form').getByRole('alert').waitFor();
+    await page.getByRole('form').getByLabel('Space').fill('shop-1');
+    await page.getByRole('button', { name: 'Store in shop-1' }).click();
+    await page.getByText('Stored in shop-1.').waitFor();
     expect(await page.evaluate('localStorage.length + document.cookie.length')).toBe(0);
     await page.goto(`${keyed.url}/#cluster`);
     await page.getByText('monitor').first().waitFor();
