@@ -368,6 +368,8 @@ describe('a newcomer', () => {
 
   test.each([1, 2])('does not download what was sent before its join to a cluster of %i', async (size) => {
     const sim = await BroadcastWorld.start(size);
+    // Until its seeds have failed, the first node cannot know that it is alone.
+    while (sim.life('n0').joinOutcome === undefined) await sim.run(1_000);
     await broadcastAll(sim.node('n0'), burst);
     await sim.run(100);
     const newcomer = sim.add();

@@ -204,6 +204,10 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
   get joinedAt(): Instant {
     return this.#joinedAt;
   }
+  /** Whether a join still waits for its seeds. @internal */
+  get isJoining(): boolean {
+    return this.#joining.isUnderWay;
+  }
   /** Whether no member has probed this node lately, so that its address may be wrong. @internal */
   get isUnprobed(): boolean {
     return this.#own.isUnprobed;

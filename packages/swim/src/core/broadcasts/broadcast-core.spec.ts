@@ -10,8 +10,8 @@ const bytes = new Uint8Array(0);
 const status = { joinedAgoMs: 3_600_000, isPartial: false, isLeaving: false };
 
 /** A node with one member for each letter. Each method returns the calls that it causes, as `member: topics`. */
-function nodeOf(names, limits = {}) {
-  const core = new BroadcastCore(CoreHarness.joined([]).core, Random.fromSeed(1), { ...broadcastLimits, ...limits });
+function nodeOf(names, limits = {}, membership = CoreHarness.joined([]).core) {
+  const core = new BroadcastCore(membership, Random.fromSeed(1), { ...broadcastLimits, ...limits });
   const calls = new Map();
   let now = instant(0);
   const handle = (event) =>
@@ -27,12 +27,13 @@ function nodeOf(names, limits = {}) {
   const node = {
     core,
     hasRoom: () => core.hasRoom(now),
-    broadcast: (topic) => handle({ kind: 'broadcast', topic, bytes }),
+    broadcast: (topic, size = 0) => handle({ kind: 'broadcast', topic, bytes: new Uint8Array(size) }),
     receive(topic, ageMs = 0) {
       const segment = { origin: 'z', session: 1, first: 0, entries: [{ topic, bytes, ageMs }] };
       return handle({ kind: 'update-received', segments: [segment], at: now });
     },
-    gets: (name, result) => handle({ kind: 'update-finished', id: calls.get(name), result, status }),
+    gets: (name, result, fields = {}) =>
+      handle({ kind: 'update-finished', id: calls.get(name), result, status: { ...status, ...fields } }),
     sees: (name, fields = {}) =>
       handle({ kind: 'member-changed', member: { ...alive(name), ...fields }, isForgotten: false }),
     leaves: () => handle({ kind: 'leaving', seekAt: plusMs(now, 250) }),
@@ -72,6 +73,25 @@ test('a failed update is repeated after a pause, and a dead member is asked what
   expect([node.gets('b', 'failed'), node.wait(10_000)].flat()).toEqual([]);
   expect(node.sees('b')).toEqual(['b: ']);
   expect(node.gets('b', [0])).toEqual(['b: x']);
+});
+
+test('a newcomer gets all that a sender has broadcast during its own join, because an older member may need it', () => {
+  const membership = CoreHarness.joined([]).core;
+  membership.handle({ kind: 'join', request: 9, seeds: [{ host: '10.0.0.9', port: 7946 }] }, instant(0));
+  const node = nodeOf('', {}, membership);
+  for (const topic of 'xyz') node.broadcast(topic, 40_000);
+  node.wait(1_000);
+  node.sees('b');
+  expect(node.gets('b', [0], { joinedAgoMs: 0 })).toEqual(['b: xyz']);
+});
+
+test('a newcomer gets all that a sender has broadcast while its only member was dead', () => {
+  const node = nodeOf('c');
+  node.sees('c', { state: 'dead' });
+  for (const topic of 'xyz') node.broadcast(topic, 40_000);
+  node.wait(1_000);
+  node.sees('b');
+  expect(node.gets('b', [0], { joinedAgoMs: 0 })).toEqual(['b: xyz']);
 });
 
 test('a period after a broadcast, a neighbour is asked about it, and gets it if it lacks it', () => {

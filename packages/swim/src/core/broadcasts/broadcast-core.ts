@@ -76,7 +76,7 @@ interface Call {
   readonly isBackfill?: boolean;
 }
 
-type Membership = Pick<SwimCore, 'phase' | 'options' | 'self' | 'stats' | 'joinedAt' | 'stateAgeMs'>;
+type Membership = Pick<SwimCore, 'phase' | 'options' | 'self' | 'stats' | 'joinedAt' | 'isJoining' | 'stateAgeMs'>;
 
 /**
  * Replicates the log of each sender to all members. New entries go down a tree (see `ring.ts`), which is fast, but
@@ -322,8 +322,7 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
 
   #startRound(now: Instant): void {
     const { own } = this.#store;
-    // Without a member that a newcomer could repair, the newcomer needs no copy.
-    if (this.#links.branches.every(({ peer }) => peer.gossip)) own.sharedEnd = own.end;
+    if (this.#hasNobodyToRepair(now)) own.sharedEnd = own.end;
     const busy = new Set<Link>();
     for (const [log, from] of this.#fresh) {
       for (const link of this.#links.branches) {
@@ -334,6 +333,12 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
     }
     this.#fresh.clear();
     this.#roundAt = plusMs(now, roundMsPerLink * busy.size);
+  }
+
+  /** A newcomer then needs no copy. Members that a join has yet to find count, and so do those that may only be cut off. */
+  #hasNobodyToRepair(now: Instant): boolean {
+    if (this.#membership.isJoining || !this.#links.branches.every(({ peer }) => peer.gossip)) return false;
+    return this.#links.deadSince(clockMs(now) - this.#limits.keptMs).length === 0;
   }
 
   #askBranch(link: Link): void {
