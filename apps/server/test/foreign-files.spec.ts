@@ -304,6 +304,20 @@ describe('a row that release 0.6.0 has stored', () => {
   });
 });
 
+test.each([{ id: 'house' }, {}])('a board that was stored with its cards is not stored twice: %j', async (own) => {
+  const { importing, client, stored } = newSpace();
+  const metadata = { desc: 'Repairs', cards: [{ name: 'Wall', desc: 'Blue' }] };
+  const id = own.id ?? 'row-76e150f4d342e38466f0233a58cc45cd';
+  await client.remember('House (desc: Repairs)', { id, metadata });
+  const board = JSON.stringify({ ...own, name: 'House', ...metadata });
+  expect(await importing(board, '--text-columns', 'name,desc')).toMatchObject({
+    stored: 1,
+    already_stored: 1,
+    failed: 0,
+  });
+  expect(await stored()).toHaveLength(2);
+});
+
 describe('text in a nested field', () => {
   const turns = [{ by: 'bo', says: 'The glaze crawls where it is too thick' }];
 

@@ -58,6 +58,12 @@ export function rolesWithTitleOnly(names: readonly string[]): Roles {
   return { columns: content === undefined ? {} : { ...columns, content } };
 }
 
+/** For a record that has no other text. As a usual name, `desc` would change the ids of rows that have it beside a title. */
+export function rolesOfCard(names: readonly string[]): Roles {
+  const content = names.indexOf('desc');
+  return { columns: content !== -1 && names.includes('name') ? { ...rolesOf(names).columns, content } : {} };
+}
+
 export function releasedRolesOf(names: readonly string[], textNames?: readonly string[]): Roles {
   return withText(columnsNamed(releasedNames, names), names, textNames);
 }

@@ -5,6 +5,7 @@ import { isObject, remark, type Entry, type Fields } from './entries.js';
 import { isDeeper } from './json-values.js';
 
 type Pair = readonly [string, unknown];
+type NestedText = (value: unknown) => string;
 
 /** Leaves room for what the import records of the origin. */
 const metadataBytesMax = memoryLimits.metadataBytesMax - 1_024;
@@ -19,11 +20,13 @@ export function keyOfColumn(name: string): string {
  * Moves the longest values out of metadata that is too large, and into the text.
  *
  * @param inText The keys whose values the text has already.
+ * @param nestedText How a nested value is written. Some ids are made of its JSON.
  */
 export function* fittingFields(
   place: string,
   fields: Fields,
   inText: readonly (string | undefined)[] = [],
+  nestedText: NestedText = JSON.stringify,
 ): Generator<Entry, Fields> {
   const { content, metadata } = fields;
   if (!isObject(metadata)) return fields;
@@ -38,7 +41,10 @@ export function* fittingFields(
     bytes -= bytesOf(pair) - 2;
   }
   if (moved.size > 0) yield remark('a value that is too long for the metadata is only kept in the text', place);
-  const details = detailsText([...moved].filter(([key]) => !inText.includes(key)));
+  const details = detailsText(
+    [...moved].filter(([key]) => !inText.includes(key)),
+    nestedText,
+  );
   return {
     ...fields,
     content: details === '' ? content : `${String(content)} (${details})`,
@@ -46,9 +52,13 @@ export function* fittingFields(
   };
 }
 
+export function fitsMetadata(value: unknown): boolean {
+  return bytesOf(value) <= metadataBytesMax;
+}
+
 /** Such as `owner: growth; region: Dublin`. */
-export function detailsText(pairs: readonly Pair[]): string {
-  const texts = pairs.map(([key, value]) => [key, textOf(value)] as const);
+export function detailsText(pairs: readonly Pair[], nestedText: NestedText = JSON.stringify): string {
+  const texts = pairs.map(([key, value]) => [key, isNested(value) ? nestedText(value) : textOf(value)] as const);
   return texts.flatMap(([key, text]) => (text.trim() === '' ? [] : `${key}: ${text}`)).join('; ');
 }
 
@@ -58,7 +68,6 @@ export function isNested(value: unknown): boolean {
 }
 
 function textOf(value: unknown): string {
-  if (isNested(value)) return JSON.stringify(value);
   return Array.isArray(value) ? value.join(', ') : String(value);
 }
 

@@ -3,7 +3,7 @@ import { extname } from 'node:path';
 import type { ImportForm } from './options.js';
 import { isTranscript } from './chat-events.js';
 import { isChatExport } from './chat-export-form.js';
-import { csvHeaderOf } from './csv-rows.js';
+import { csvHeaderOf, isTabbed } from './csv-rows.js';
 import { jsonFormOf } from './read-json.js';
 import type { Text } from './text.js';
 import { Unreadable } from './unreadable.js';
@@ -35,6 +35,7 @@ export function formOf({ name, head }: Text): ImportForm {
     return 'csv';
   if (isNamedJson && head.includes('{')) return jsonFormOf(head) ?? 'engram';
   if (/^\.(ya?ml|toml)$/.test(extension)) throw new Unreadable(name, `is ${extension.slice(1).toUpperCase()}`);
+  if (2 * marked < lines.length && isTabbed(head)) return 'csv';
   if (marked > 0) return 'markdown';
   if (header !== undefined) return 'csv';
   if (extension === '.txt') return 'markdown';

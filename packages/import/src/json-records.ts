@@ -1,12 +1,23 @@
 /** Finds the records in a JSON value, and gives each to the reader of its product. */
-import { failure, isObject, isText, remark, type Entry, type Fields } from './entries.js';
+import { indexOfName } from './columns.js';
+import { failure, isObject, isText, remark, type Draft, type Entry, type Fields } from './entries.js';
+import { fitsMetadata } from './fitting-fields.js';
 import type { Parsed } from './json-values.js';
 import { withNestedTextNoted } from './nested-text.js';
 import { isDatedRecord, readDated } from './read-dated.js';
 import { isEngramRecord, readEngram } from './read-engram.js';
-import { hasEngramForm, hasText, readAsRow, readWithOtherFields } from './read-foreign.js';
+import {
+  hasAllNamed,
+  hasEngramForm,
+  hasMainText,
+  hasText,
+  mayBeNested,
+  readAsRow,
+  readWithOtherFields,
+} from './read-foreign.js';
 import { isGraphRecord, readGraph } from './read-graph.js';
 import { isMem0Record, missingPages, noScope, readMem0, scopeOf, type Mem0Scope } from './read-mem0.js';
+import { isSessionTag } from './tags.js';
 
 export type JsonForm = 'engram' | 'server-memory' | 'mem0';
 
@@ -69,8 +80,8 @@ export function* readValue(place: string, parsed: Parsed, reading: Reading): Gen
     const inner = 'scope' in document || 'user' in document ? scopeOf(document) : scope;
     const own = without(document, [...lists, ...Object.keys(document).filter((key) => isUsedAsScope(key, document))]);
     // The message of a response is no text.
-    const isRecord = hasText(isItem ? own : without(own, ['message']), how.textNames);
-    if (isRecord) yield* withNestedTextNoted(own, readAsRow(nextPlace(), own, how.textNames));
+    const isRecord = hasText(isItem || how.textNames !== undefined ? own : without(own, ['message']), how.textNames);
+    if (isRecord) yield* withNestedTextNoted(own, readOwnText(nextPlace(), own, document, how));
     for (const key of lists) {
       const list = document[key];
       const isGraph = graphLists.includes(key) && how.textNames === undefined && !hasOnlyForeignRecords(list, how);
@@ -83,6 +94,22 @@ export function* readValue(place: string, parsed: Parsed, reading: Reading): Gen
   yield* readList(parsed, reading, noScope);
 }
 
+/** Release 0.8.0 has stored a record with its separate lists, and so under another id. That memory stands for the record. */
+function* readOwnText(place: string, own: Fields, whole: Fields, reading: Reading): Generator<Entry> {
+  const entries = readAsRow(place, own, reading.textNames);
+  if (separateListsOf(whole, reading).every((key) => key in own)) return yield* entries;
+  const formers = [...readAsRow(place, whole, reading.textNames)]
+    .filter((entry) => entry.kind === 'draft')
+    .map(asFormer);
+  for (const entry of entries) yield entry.kind === 'draft' ? { ...entry, formers } : entry;
+}
+
+/** With a key that may not read, it is stored in place of the record, so it has no tag that only an export may set. */
+function asFormer(draft: Draft): Draft {
+  const tags = (draft.fields['tags'] as string[]).filter((tag) => !isSessionTag(tag));
+  return { ...draft, fields: { ...draft.fields, ...draft.released, tags } };
+}
+
 function without(record: Fields, keys: readonly string[]): Fields {
   return Object.fromEntries(Object.entries(record).filter(([key]) => !keys.includes(key)));
 }
@@ -92,7 +119,7 @@ function* readRecord(place: string, { value, rounded }: Parsed, reading: Reading
   if (value !== rounded && JSON.stringify(value) !== JSON.stringify(rounded))
     yield remark('an integer that a JSON number would round is kept as a string', place);
   const form = reading.isNamed ? reading.form : (formOf(value) ?? reading.form);
-  if (reading.textNames !== undefined) yield* readAsRow(place, value, reading.textNames);
+  if (reading.textNames !== undefined) yield* withNestedTextNoted(value, readAsRow(place, value, reading.textNames));
   else if (form === 'mem0') yield* readMem0(place, value, rounded as Fields, scope, reading.isNamed);
   else if (form === 'server-memory') yield* readGraph(place, value);
   else if (typeof value['content'] === 'string' && hasEngramForm(value))
@@ -119,13 +146,24 @@ function listsOf(document: Fields, reading: Reading): readonly string[] {
   const known = knownListsOf(document);
   if (reading.textNames === undefined && formsIn(document).length > 0) return known;
   // The message of a response is no text.
-  if (hasText(reading.textNames === undefined ? without(document, ['message']) : document, reading.textNames))
-    return [];
+  if (hasMainText(reading.textNames === undefined ? without(document, ['message']) : document, reading.textNames))
+    return separateListsOf(document, reading);
   const readable = readableListsOf(document, reading);
   if (readable.length > 0) return readable;
   if (hasText(document, reading.textNames) && known.length === 0) return [];
   // Their records fail with the advice to name the fields of their text.
   return known.length > 0 ? known : Object.keys(document).filter((key) => isListOfObjects(document[key]));
+}
+
+/** The lists of a record whose items are memories of their own: they have the named fields, or are too many for one memory. */
+function separateListsOf(record: Fields, { textNames }: Reading): readonly string[] {
+  return Object.keys(record).filter((key) => {
+    const list = record[key];
+    if (!Array.isArray(list) || !list.every(isObject) || mayBeNested.test(key)) return false;
+    if (textNames === undefined) return !fitsMetadata(list) && list.every((item) => hasText(item));
+    const isNamed = textNames.some((name) => indexOfName([key], name.split('.')[0]!) === 0);
+    return !isNamed && list.slice(0, sampleSize).some((item) => hasAllNamed(item, textNames));
+  });
 }
 
 /** A list may be wrapped once more, as in `{"data": {"results": []}}`. */
@@ -143,7 +181,7 @@ function readableListsOf(document: Fields, reading: Reading): readonly string[] 
     const list = document[key];
     if (key === 'metadata') return false;
     if (Array.isArray(list)) return hasRecords(list, reading);
-    return isObject(list) && !hasText(list, reading.textNames) && readableListsOf(list, reading).length > 0;
+    return isObject(list) && !hasMainText(list, reading.textNames) && readableListsOf(list, reading).length > 0;
   });
 }
 

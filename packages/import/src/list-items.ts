@@ -9,6 +9,14 @@ export function itemsText(value: unknown): string {
   return texts.filter(isText).join(', ');
 }
 
+/** Whether a list has a text once more, in parts of several types, as messages have it beside their plain text. */
+export function repeatsText(value: unknown, text: string): boolean {
+  const isPart = (item: unknown): boolean => typeof item === 'string' || (isObject(item) && isText(item['type']));
+  if (!Array.isArray(value) || !value.every(isPart)) return false;
+  const words = new Set(itemsText(value).split(/[\s,]+/));
+  return words.values().every((word) => text.includes(word));
+}
+
 function itemText(item: Fields): string {
   const fields = Object.entries(item);
   const texts = fields.filter(([name]) => itemTextNames.includes(plainName(name))).map(([, value]) => value);

@@ -31,7 +31,8 @@ const encodedKinds: readonly Kind[] = [
 /** Obsidian's plugin lists the words of a drawing above it, and hides the drawing itself between two `%%`. */
 const drawing: Kind = {
   what: 'the data of a drawing of Excalidraw',
-  pattern: /^```(?:compressed-json\n|json\n(?=\s*\{\s*"type":\s*"excalidraw"))[^]*?(?:\n```$(?:\n%%$)?|$(?![^]))/gm,
+  pattern:
+    /^(?:#+ Drawing\n)?```(?:compressed-json\n|json\n(?=\s*\{\s*"type":\s*"excalidraw"))[^]*?(?:\n```$|$(?![^]))/gm,
   charactersMin: 0,
 };
 
@@ -45,7 +46,8 @@ export function* withoutData(place: string, text: string): Generator<Entry, stri
 /** Every line keeps its number. */
 export function* withoutDataInNotes(markdown: string, prefix: string): Generator<Entry, string> {
   const placeOf = (line: number): string => `${prefix}line ${line}`;
-  let rest = /^excalidraw-plugin:/m.test(markdown) ? yield* replaced(markdown, drawing, '', placeOf) : markdown;
+  let rest = markdown;
+  if (/^excalidraw-plugin:/m.test(rest)) rest = yield* replaced(rest.replace(/^%%$/gm, ''), drawing, '', placeOf);
   for (const kind of encodedKinds) rest = yield* replaced(rest, kind, dataMark, placeOf);
   // Google Docs defines its pictures at the end of a file. Such a definition has no words left.
   return rest.replace(/^\[image\d+\]: <data:[^,\n]*,\[data\]>$/gm, '');

@@ -8,6 +8,8 @@ export interface Note {
   /** The headings, introductions and parent items above it, outermost first. */
   readonly context: readonly string[];
   readonly text: string;
+  /** What its id is made of, if that is not its text. */
+  readonly written?: string;
 }
 
 export interface LeftOut {
@@ -160,15 +162,23 @@ function* rowsOf(table: Block, context: readonly string[], lines: readonly strin
   for (const { token, children } of rows) {
     const line = lineOf(token);
     const written = lines[line - 1]!.trim();
-    const cells = children.map(textOf).map((cell, at) => (cell && names[at] ? `${names[at]}: ${cell}` : cell));
     // The parser drops the cells that a row has too many, as after a `|` in code.
-    const hasMore = written.replace(/^[>\s]*\||\|$/g, '').split(/(?<!\\)\|/).length > names.length;
-    const text = hasMore ? written : cells.filter((cell) => cell !== '').join('; ');
-    if (text !== '') yield { line, context, text };
-    for (const [at, cell] of cells.entries()) if (cell !== '' && !hasMore) unused.delete(names[at]!);
+    const row = written.replace(/^[>\s]*\||\|$/g, '');
+    const hasMore = row.split(/(?<!\\)\|/).length > names.length;
+    const values = hasMore ? cellsOf(row) : children.map(textOf);
+    const cells = values.map((cell, at) => (cell && names[at] ? `${names[at]}: ${cell}` : cell));
+    const text = cells.filter((cell) => cell !== '').join('; ');
+    if (text !== '') yield { line, context, text, ...(hasMore && { written }) };
+    for (const [at, cell] of cells.entries()) if (cell !== '') unused.delete(names[at]!);
   }
   const leftOut = rows.length === 0 ? 'a table without rows' : 'the name of a column without values';
   if (unused.size > 0) yield { line: lineOf(table.token), leftOut };
+}
+
+/** A `|` in code or in a link such as `[[page|name]]` belongs to its cell. */
+function cellsOf(row: string): readonly string[] {
+  const marked = row.replace(/`[^`]*`|\[\[[^[\]]*\]\]|\\\||\|/g, (found) => (found === '|' ? '\n' : found));
+  return marked.split('\n').map((cell) => cell.trim().replaceAll('\\|', '|'));
 }
 
 /** A comment that is never closed is text. */

@@ -11,6 +11,7 @@ import type { Text } from './text.js';
 import { dateOrderOf } from './times.js';
 import { Unreadable } from './unreadable.js';
 
+const separatorLine = /^"?sep=/i;
 const describingKeys = [metadataKeys.source, metadataKeys.writtenBy];
 
 /** A column whose name is close to one of these may be meant to have its effect. */
@@ -30,11 +31,11 @@ export async function* readCsv(text: Text, textNames?: readonly string[]): Async
   if (header === undefined)
     throw new Unreadable(
       text.name,
-      `${textNames === undefined ? 'has no column of content' : `lacks a column of ${describeValue(textNames.join(','))}`}; its first row is ${describeValue(lines.find((line) => line.trim() !== ''))}`,
-      'Name the columns that have the text of the memories as in the header row, such as --text-columns Title,Author.',
+      `${textNames === undefined ? 'has no column of content' : `lacks a column of ${describeValue(textNames.join(','))}`}; its first row is ${describeValue(lines.find((line) => line.trim() !== '' && !separatorLine.test(line)))}`,
+      'Name the columns that have the text of the memories as in the header row, such as --text-columns Title,Author. If the header is a later row, delete the rows above it.',
     );
   for (const [index, line] of lines.slice(0, header.line - 1).entries())
-    if (/[\p{L}\d]/u.test(line) && !/^"?sep=/i.test(line))
+    if (/[\p{L}\d]/u.test(line) && !separatorLine.test(line))
       yield remark('a row above the header was left out', `line ${index + 1}`);
   if (header.names.includes('key'))
     yield remark('the column key replaces no earlier value; to update by key, import JSON Lines');

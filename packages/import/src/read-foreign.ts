@@ -1,10 +1,11 @@
 /** JSON records of no known product, and Engram's own with fields that a node would refuse. */
 import { describeValue, isMemoryId, parseRfc3339 } from '@engram/kernel/internal/core';
 import { firstOf } from '@engram/common/missing';
-import { indexOfName, rolesOf, rolesWithTitleOnly } from './columns.js';
+import { indexOfName, rolesOf, rolesOfCard, rolesWithTitleOnly } from './columns.js';
 import { failure, isObject, isText, remark, type Entry, type Fields } from './entries.js';
 import { fittingFields, isNested, keyOfColumn } from './fitting-fields.js';
 import { readEngram } from './read-engram.js';
+import { joinedParts } from './readable-text.js';
 import { rowOf, type Table } from './rows.js';
 import { fittingTags, splitTags } from './tags.js';
 import { localOf, readTime, unclearTime } from './times.js';
@@ -75,6 +76,17 @@ export function hasText(record: Fields, textNames?: readonly string[]): boolean 
   return tableOf(record, textNames).table.columns.content !== undefined;
 }
 
+/** Whether it is more than the description of its lists, as the `desc` of a board is. */
+export function hasMainText(record: Fields, textNames?: readonly string[]): boolean {
+  const { table, isCard } = tableOf(record, textNames);
+  return table.columns.content !== undefined && !isCard;
+}
+
+/** Whether the record has every field that the user has named. */
+export function hasAllNamed(record: Fields, textNames: readonly string[]): boolean {
+  return tableOf(record, textNames).table.textColumns?.length === textNames.length;
+}
+
 /** Reads a record like a row whose columns are its fields. */
 export function* readAsRow(place: string, record: Fields, textNames?: readonly string[]): Generator<Entry> {
   const { table, values } = tableOf(record, textNames);
@@ -89,9 +101,11 @@ export function* readAsRow(place: string, record: Fields, textNames?: readonly s
   yield row;
 }
 
-function tableOf(record: Fields, textNames?: readonly string[]): { table: Table; values: unknown[] } {
+function tableOf(record: Fields, textNames?: readonly string[]): { table: Table; values: unknown[]; isCard: boolean } {
   const inner = (textNames ?? []).filter((name) => name.includes('.') && !(name in record));
-  const pairs = [...Object.entries(record), ...inner.map((path) => [path, valueAt(record, path)] as const)].filter(
+  const joined = joinedParts(record['text']);
+  const fields = joined === undefined ? record : { 'parts of text': record['text'], ...record, text: joined };
+  const pairs = [...Object.entries(fields), ...inner.map((path) => [path, valueAt(record, path)] as const)].filter(
     ([, value]) => value !== null && value !== undefined,
   );
   const names = pairs.map(([name]) => name);
@@ -101,10 +115,12 @@ function tableOf(record: Fields, textNames?: readonly string[]): { table: Table;
   const named = textNames?.filter((wanted) => indexOfName(names, wanted) !== -1);
   const usual = named === undefined ? rolesOf(eligible) : rolesOf(names, named);
   const roles = named === undefined && usual.columns.content === undefined ? rolesWithTitleOnly(eligible) : usual;
-  return { table: { ...roles, names, keys: names.map(keyOfColumn), dateOrder: undefined }, values };
+  const isCard = named === undefined && roles.columns.content === undefined;
+  const columns = { names, keys: names.map(keyOfColumn), dateOrder: undefined };
+  return { table: { ...(isCard ? rolesOfCard(eligible) : roles), ...columns }, values, isCard };
 }
 
-const mayBeNested = /^(metadata|tags|labels|categories)$/i;
+export const mayBeNested = /^(metadata|tags|labels|categories)$/i;
 
 /** Such as `fields.summary`. */
 function valueAt(record: Fields, path: string): unknown {

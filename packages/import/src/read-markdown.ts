@@ -113,7 +113,7 @@ function* readPart(
     return written.get(lineOf(note.line));
   };
 
-  for (const note of [...about.map((text) => ({ line: 0, context: [], text })), ...notes]) {
+  for (const note of [...about.map((text): Note => ({ line: 0, context: [], text })), ...notes]) {
     const isAbout = note.line === 0;
     const titles = [subject, title ?? (isAbout ? heading : undefined)].filter((each) => each !== note.text);
     const headings = headingsOf([folder, ...titles], note.context);
@@ -127,13 +127,19 @@ function* readPart(
     for (const text of split(note.text)) {
       const content = label === '' ? text : `${label}:${/^(```|~~~| {4})/.test(text) ? '\n' : ' '}${text}`;
       const found = { place: placeOf(note.line), fields: { content, tags, ...(when && { when }), metadata } };
+      const identity = text === note.text ? (note.written ?? text) : text;
       const earlierIds = (): string[] => {
-        const earlier = (lines && text === note.text && asWritten(note)) || { ...note, text };
-        return earlierTitles.map((each) => noteIdOf(headingsOf([each], earlier.context), earlier.text, project));
+        const earlier: Omit<Note, 'line'> = (lines && text === note.text && asWritten(note)) || {
+          context: note.context,
+          text: identity,
+        };
+        return earlierTitles.map((each) =>
+          noteIdOf(headingsOf([each], earlier.context), earlier.written ?? earlier.text, project),
+        );
       };
       yield source === undefined
         ? { kind: 'draft', ...found, id: earlierIds()[0], isDerived: true, utcTimes: { when: time?.iso } }
-        : { kind: 'note', ...found, time, key: noteKeyOf(note.context, text), earlierIds };
+        : { kind: 'note', ...found, time, key: noteKeyOf(note.context, identity), earlierIds };
     }
   }
 }

@@ -7,6 +7,7 @@ import {
   failure,
   isObject,
   remark,
+  resultOf,
   type Draft,
   type Entry,
   type Expired,
@@ -17,7 +18,8 @@ import { detailsText, fittingFields, isNested } from './fitting-fields.js';
 import { rowIdOf } from './ids.js';
 import { parseJson } from './json-values.js';
 import { hasExpired } from './lifetimes.js';
-import { itemsText } from './list-items.js';
+import { itemsText, repeatsText } from './list-items.js';
+import { readableText } from './readable-text.js';
 import { fittingTags, splitTags, tagsIn, withoutEffects } from './tags.js';
 import { localExpiryOf, localOf, readReleasedTime, readTime, unclearTime, type DateOrder } from './times.js';
 
@@ -109,8 +111,8 @@ export function* rowOf(
   const shown =
     table.textColumns?.slice(1) ??
     [...keys.keys()].filter((at) => !used.has(at) && !isNested(values[at]) && (asText.has(at) || isShown(at, table)));
-  const details = detailsText(shown.map((at) => [keys[at]!, values[at] ?? '']));
-  const content = main === '' || details === '' ? main + details : `${main} (${details})`;
+  const details = shown.map((at) => [keys[at]!, values[at] ?? ''] as const);
+  const content = withDetails(main, detailsText(details));
   if (content === '') return failure(place, `has no text in the column ${names[columns.content!]}`);
   const fields = { content, tags, ...optional, ...(Object.keys(metadata).length > 0 && { metadata }) };
   // The metadata has the details, so the id is the one that release 0.2.0 gave the row.
@@ -118,12 +120,20 @@ export function* rowOf(
   const derivedId = rowIdOf(earlierFields);
   const inText = [...shown, columns.title].map((at) => keys[at ?? -1]);
   const fitting = yield* fittingFields(place, fields, inText);
-  const items = table.textColumns === undefined ? itemsIn(fitting, values, table) : '';
+  let text = String(fitting['content']);
+  // The id is made of the JSON of a nested value, and the memory has its words.
+  if (values.some(isNested)) {
+    const own = values[columns.content!];
+    const readable = withDetails(isNested(own) ? readableText(own) : main, detailsText(details, readableText));
+    const whole = resultOf(fittingFields(place, { ...fields, content: readable || content }, inText, readableText));
+    const items = table.textColumns === undefined ? itemsIn(fitting, values, table, main) : '';
+    text = withDetails(String(whole['content']), items);
+  }
   return {
     kind: 'draft',
     place,
-    fields: items === '' ? fitting : { ...fitting, content: `${String(fitting['content'])} (${items})` },
-    ...(items !== '' && { released: { content: fitting['content'] } }),
+    fields: { ...fitting, content: text },
+    ...(text !== fitting['content'] && { released: { content: fitting['content'] } }),
     id: id ?? derivedId,
     isDerived: id === undefined,
     derivedId,
@@ -133,10 +143,19 @@ export function* rowOf(
   };
 }
 
+function withDetails(text: string, details: string): string {
+  return text === '' || details === '' ? text + details : `${text} (${details})`;
+}
+
 /** The lists of objects that only the metadata has, as text. */
-function itemsIn({ metadata = {} }: Fields, values: readonly unknown[], { keys, columns }: Table): string {
+function itemsIn(
+  { metadata = {} }: Fields,
+  values: readonly unknown[],
+  { keys, columns }: Table,
+  text: string,
+): string {
   const isList = (key: string, at: number): boolean =>
-    isNested(values[at]) && at !== columns.tags && key in (metadata as Fields);
+    isNested(values[at]) && at !== columns.tags && key in (metadata as Fields) && !repeatsText(values[at], text);
   return detailsText(keys.flatMap((key, at) => (isList(key, at) ? [[key, itemsText(values[at])] as const] : [])));
 }
 

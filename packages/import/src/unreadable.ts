@@ -19,9 +19,12 @@ export class WrongEncoding extends Unreadable {
 }
 
 const encodingAdvice =
-  "Save it as UTF-8, or name its encoding: Excel's files usually need --encoding windows-1252, and UTF-16 without a byte order mark needs --encoding utf-16le.";
+  "Save it as UTF-8, or name its encoding. That of Excel's files depends on the language, and a wrong one stores wrong letters: " +
+  '--encoding windows-1252 for Western Europe and the Americas, windows-1250 for Central Europe, windows-1251 for Cyrillic, ' +
+  'windows-1253 for Greek, windows-1254 for Turkish, windows-1257 for Baltic, shift_jis for Japanese, gbk for Chinese, and so on. ' +
+  'Check the letters with --dry-run. UTF-16 without a byte order mark needs --encoding utf-16le.';
 const mixedAdvice =
-  'The lines before it are UTF-8, so correct that line. Use --encoding, such as windows-1252, only if the whole file has that encoding.';
+  'The lines before it are UTF-8, so correct that line. Use --encoding only if the whole file has another encoding.';
 const saveAsCsv = 'Save the sheet as CSV, and import that.';
 const saveAsText = 'Save it as Markdown or plain text, and import that.';
 const unpack = 'Unpack it, and import the file inside.';

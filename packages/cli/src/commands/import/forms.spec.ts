@@ -389,7 +389,7 @@ describe('Markdown @slow', () => {
       'Mill > People: Bo rows\non Sundays',
       'Mill > Build > Steps: 1. Run\n\n```sh\n# not a heading\n```',
       'Mill > Build: Port: 80; Use: web',
-      'Mill > Build: | 81 | `a|b` |',
+      'Mill > Build: Port: 81; Use: `a|b`',
       'Mill: Never push to main',
     ]);
   });
