@@ -57,7 +57,9 @@ function* readEntity(place: string, record: Fields): Generator<Entry> {
     if (textKey !== undefined) yield* otherFields(place, 'an observation', observation as Fields, [textKey]);
   }
   const { type: typeKeys, ...otherKeys } = entityKeys;
-  const typesRead = [...typeKeys, 'type'].filter((key) => record[key] === 'entity' || (isText(type) && record[key] === type));
+  const typesRead = [...typeKeys, 'type'].filter(
+    (key) => record[key] === 'entity' || (isText(type) && record[key] === type),
+  );
   yield* otherFields(place, 'an entity', record, [...pickedKeys(record, otherKeys), ...typesRead]);
 }
 

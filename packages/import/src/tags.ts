@@ -36,7 +36,8 @@ export function* withoutEffects(
 export function* tagsIn(place: string, name: string, value: unknown): Generator<Entry, readonly string[]> {
   const isOther = (each: unknown): boolean => isObject(each) || Array.isArray(each) || typeof each === 'number';
   const hasUnquoted = isText(value) && quotedIn(value) !== undefined && /[\p{L}\d]/u.test(value.replace(quotedTag, ''));
-  if (hasUnquoted || [value].flat().some(isOther)) yield remark(`a value of ${name} that is not a plain text was left out`, place);
+  if (hasUnquoted || [value].flat().some(isOther))
+    yield remark(`a value of ${name} that is not a plain text was left out`, place);
   return splitTags(value);
 }
 
