@@ -6,7 +6,7 @@ import { dirname } from 'node:path';
 import { EngramError } from '@engram/kernel';
 import { metadataKeys } from '@engram/memory/internal/choices';
 import { inBatches } from '@engram/common/in-batches';
-import { filePrefixIn, originKeys } from '@engram/agents/origins';
+import { filePrefixIn, originKeys, personal } from '@engram/agents/origins';
 import type { ApiClient, BatchLine } from '@engram/api/client/api-client';
 import { marksOfPlace, placeMetadata } from '@engram/agents/projects/place-marks';
 import type { Terminal } from '@engram/common/terminal';
@@ -19,6 +19,7 @@ import { FileAges } from './file-ages.js';
 import { withGeneration } from './ids.js';
 import { NotesPlan, type NewNote, type Verdict } from './notes-plan.js';
 import { sourceOf, type NotesTree } from './notes-tree.js';
+import { eachWithPrefix } from './prefix-list.js';
 import type { Report } from './report.js';
 import { withRetries } from './retry.js';
 import type { Sender } from './send.js';
@@ -193,7 +194,8 @@ class TreeImport {
     const { cli, node, options } = this.#import;
     if (node === undefined) return { memories: [] };
     return withRetries(cli, async () => {
-      const found = await node.list(page);
+      // Another person may have personal notes from a repository with the same name.
+      const found = await node.list({ ...page, owners: 'own' });
       if (found.partial === undefined || options.sync !== true) return found;
       throw new EngramError('unavailable', `the stored notes cannot be read in full: ${found.partial}`, {
         hint: 'Nothing was removed. Sync again when the cluster is healthy.',
@@ -223,8 +225,12 @@ class TreeImport {
       }
       const results = new Map<Line, BatchLine>();
       const taken: NewNote[] = [];
+      let displaced: NewNote[] = [];
       try {
         await sender.send([...lines.keys()], results);
+        const ofOthers = await this.#heldByOthers(results);
+        for (const line of ofOthers) results.delete(line);
+        displaced = ofOthers.map((line) => lines.get(line)!);
       } finally {
         for (const [line, result] of results) {
           if (result.outcome === 'stored') this.#changes.stored += 1;
@@ -239,8 +245,22 @@ class TreeImport {
         }
       }
       open = await this.#underFreeIds(plan, taken);
+      open = [...open, ...displaced.map((note) => ({ ...note, generation: note.generation + 1 }))];
     }
     onStep();
+  }
+
+  /** The lines whose ids another person's equal notes have. */
+  async #heldByOthers(results: ReadonlyMap<Line, BatchLine>): Promise<Line[]> {
+    if (this.#tree.places[0].project !== personal) return [];
+    const isTaken = ({ outcome, error }: BatchLine) => (error ? error.code === 'id_conflict' : outcome !== 'stored');
+    const taken = [...results.keys()].filter((line) => isTaken(results.get(line)!));
+    const own = new Set<unknown>();
+    const prefixes = new Set(taken.map(({ id }) => filePrefixIn(id as string)!));
+    const areReadable = await inBatches([...prefixes], requestsAtOnce, (prefix) =>
+      eachWithPrefix({ list: (page) => this.#list(page) }, { space: this.#space, prefix }, ({ id }) => own.add(id)),
+    );
+    return areReadable.includes(false) ? [] : taken.filter(({ id }) => !own.has(id));
   }
 
   /** A note that was forgotten under a former id gets a tombstone under its present one. */

@@ -230,10 +230,15 @@ export class ApiClient {
     readonly cursor?: string | undefined;
     readonly embedding?: boolean;
     readonly consistency?: Consistency | undefined;
+    readonly owners?: OwnersView;
   }): Promise<ListPage> {
     const { space, tag, after, before, metadata, match, limit, order, cursor, embedding } = options;
     const path = `/api/v1/memory${query({ space, tag, after, before, metadata, match, limit: limit?.toString(), order, cursor, include: embedding === true ? 'embedding' : undefined })}`;
-    const headers = { accept: 'application/json; partial=header', ...consistencyHeader(options.consistency) };
+    const headers = {
+      accept: 'application/json; partial=header',
+      ...consistencyHeader(options.consistency),
+      ...(options.owners && { [ownersHeader]: options.owners }),
+    };
     const { text, link, partial } = await this.#request('GET', path, { headers });
     const next = nextCursor(link);
     return {
@@ -451,8 +456,8 @@ export class ApiClient {
     const timeout = AbortSignal.timeout(this.timeoutMs);
     const { token } = this.#session;
     const sent = {
-      ...options.headers,
       [ownersHeader]: this.#options.owners ?? 'shown',
+      ...options.headers,
       ...(token !== undefined && { [sessionHeader]: token }),
       ...(this.#key !== undefined && { authorization: `Bearer ${this.#key}` }),
     };
