@@ -21,8 +21,8 @@ const rule = 'Answer in German';
 const draft = { content: rule, tags: ['personal'] };
 let spaces = 0;
 
-function person(space: string, key: string) {
-  const env = { ENGRAM_KEY: key, CLAUDE_PROJECT_DIR: join(lab.home, 'shop') };
+function person(space: string, key: string, directory = 'shop') {
+  const env = { ENGRAM_KEY: key, CLAUDE_PROJECT_DIR: join(lab.home, directory) };
   const engram = (...argv: string[]) => lab.engram([...argv, '--space', space], { env });
   const http = (method: string, path: string, body?: object, headers = {}) =>
     ask(lab.server, key, method, `/api/v1${path}`, body, { 'x-memory-space': space, ...headers });
@@ -31,13 +31,16 @@ function person(space: string, key: string) {
     engram,
     http,
     client: new EngramClient({ url: lab.url, key, space }),
-    agent: () => lab.agent(space, 'shop', 'variable', false, key),
+    agent: () => lab.agent(space, directory, 'variable', false, key),
     async mcp(name: string, given: object) {
       const message = { jsonrpc: '2.0', id: 1, method: 'tools/call', params: { name, arguments: given } };
       const accept = 'application/json, text/event-stream';
       const { text } = await ask(lab.server, key, 'POST', `/mcp?space=${space}`, message, { accept });
       const { result } = JSON.parse(/^data: (.*)$/m.exec(text)?.[1] ?? text);
       return result.structuredContent ?? { error: result.content[0].text };
+    },
+    async texts(query: string) {
+      return (await (await this.agent()).texts(query)).toSorted();
     },
     session: async () => (await engram('remind')).out,
     async prompt(prompt: string) {
@@ -68,6 +71,7 @@ test.each(
     },
     '/mcp': (ada) => ada.mcp('remember', draft),
     'engram mcp': async (ada) => (await ada.agent()).remember(`In every project, ${rule}`),
+    'the first words at /mcp': (ada) => ada.mcp('remember', { content: `In every project, ${rule}` }),
     'engram store': (ada) => ada.engram('store', rule, '--tag', 'pinned'),
     "a claim to be another key's": (ada) =>
       ada.http('POST', '/memory', { ...draft, metadata: { engram_owner: ['key', 'unknown'] } }),
@@ -81,12 +85,160 @@ test.each(
   expect(JSON.stringify(await (await bo.agent()).call('list_memories', {}))).not.toContain(rule);
 });
 
-test("the hook for prompts adds only the owner's @slow", async () => {
-  const { ada, bo } = newSpace();
+test("the hook for prompts adds only the owner's and the project's @slow", async () => {
+  const { space, ada, bo } = newSpace();
+  lab.repository('clinic', 'git@git.example:acme/clinic');
+  const adaElsewhere = person(space, ada.key, 'clinic');
   await ada.mcp('remember', { content: 'Invoices for Zanzibar need a stamp', tags: ['personal'] });
-  const prompt = 'Write the invoices for Zanzibar';
-  await expect.poll(() => ada.prompt(prompt), { timeout: 60_000 }).toContain('stamp');
-  expect(await bo.prompt(prompt)).toBe('');
+  await (await bo.agent()).remember('Invoices for Zanzibar need a seal');
+  await (await adaElsewhere.agent()).remember('Invoices for Zanzibar need a ribbon');
+  const needs = async (each) =>
+    (await each.prompt('Write the invoices for Zanzibar')).match(/stamp|seal|ribbon/g)?.sort();
+  await expect.poll(() => needs(ada), { timeout: 60_000 }).toEqual(['seal', 'stamp']);
+  await expect.poll(() => needs(adaElsewhere), { timeout: 60_000 }).toEqual(['ribbon', 'stamp']);
+  await expect.poll(() => needs(bo), { timeout: 60_000 }).toEqual(['seal']);
+});
+
+const [before, now] = ['The salary is 50', 'The salary is 60'];
+
+test.each(
+  Object.entries({
+    async 'the command'(ada, tag) {
+      await ada.engram('store', before, '--tag', tag, '--id', 'pay');
+      await ada.engram('store', now, '--tag', 'money', '--supersedes', 'pay');
+    },
+    async 'a put'(ada, tag) {
+      await ada.engram('store', before, '--tag', tag, '--key', 'pay');
+      await ada.engram('store', now, '--tag', 'money', '--key', 'pay');
+    },
+    async 'a batch'(ada, tag) {
+      const later = { tags: ['money'], metadata: { 'engram.supersedes': 'pay' } };
+      await Promise.all([ada.client.remember(before, { id: 'pay', tags: [tag] }), ada.client.remember(now, later)]);
+    },
+    async '/mcp, which then unpins'(ada, tag) {
+      const first = await ada.mcp('remember', { content: before, tags: [tag === 'personal' ? 'pinned' : tag] });
+      const second = await ada.mcp('remember', { content: now, tags: ['money'], supersedes: first.id });
+      await ada.mcp('remember', { content: now, tags: ['legal'], supersedes: second.id });
+    },
+  }),
+)('a correction with other tags by %s has the readers of its memory', async (_, correct) => {
+  const { ada, bo } = newSpace();
+  await correct(ada, 'personal');
+  expect([await ada.texts('salary'), await bo.texts('salary')]).toEqual([[now], []]);
+  const [{ id }] = (await ada.mcp('recall', { query: 'salary' })).memories;
+  expect((await bo.http('DELETE', `/memory/${id}`)).status).toBe(403);
+  await ada.mcp('forget', { id });
+  expect(await ada.texts('salary')).toEqual([]);
+
+  const shared = newSpace();
+  await correct(shared.ada, 'team');
+  expect(await shared.bo.texts('salary')).toEqual([now]);
+});
+
+test('a personal text replaces nothing that is shared, and a shared text does', async () => {
+  const { ada, bo, local } = newSpace();
+  const [adas, bos] = [await ada.agent(), await bo.agent()];
+  const { id } = await adas.remember(before);
+  const everybodys = await local.mcp('remember', draft);
+  const own = await bos.remember('Tea', { tags: ['personal'] });
+  const tags = ['personal'];
+  for (const attempt of [
+    () => bos.remember(now, { tags, supersedes: id }),
+    () => bos.remember(`In every project, ${now}`, { supersedes: id }),
+    () => adas.remember(before, { tags, supersedes: id }),
+    () => bos.remember('Answer in Dutch', { tags, supersedes: everybodys.id }),
+    () => bo.client.remember(now, { metadata: { 'engram.supersedes': own.id, engram_earlier_versions: [id] } }),
+  ])
+    await expect(attempt()).rejects.toThrow('is shared, so a personal memory cannot replace it');
+  expect([await ada.texts('salary'), await ada.texts('answer')]).toEqual([[before], [rule]]);
+  await bos.remember(now, { supersedes: id });
+  await local.mcp('remember', { content: 'Answer in Welsh', supersedes: everybodys.id });
+  expect([await ada.texts('salary'), await ada.texts('answer')]).toEqual([[now], ['Answer in Welsh']]);
+});
+
+test("a pin makes one's own words personal, and leaves other memories shared", async () => {
+  const { ada, bo } = newSpace();
+  for (const [content, pinner] of [
+    [before, ada],
+    [now, bo],
+  ]) {
+    const { id } = await ada.mcp('remember', { content });
+    await pinner.mcp('remember', { content, tags: ['pinned'], supersedes: id });
+  }
+  expect([await ada.texts('salary'), await bo.texts('salary')]).toEqual([[before, now], [now]]);
+});
+
+test('programs with any key pin, correct, unpin and put their records', async () => {
+  const { ada, bo } = newSpace();
+  let { id } = await ada.client.remember('Order 0');
+  for (const [at, tag] of ['pinned', 'pinned', 'done', 'pinned', 'done'].entries()) {
+    const { client } = at % 2 === 0 ? bo : ada;
+    ({ id } = await client.remember(`Order ${at + 1}`, { tags: [tag], metadata: { 'engram.supersedes': id } }));
+    await client.put('state', `State ${at}`, { tags: [tag] });
+  }
+  expect([await ada.texts('order'), await ada.texts('state')]).toEqual([['Order 5'], ['State 4']]);
+});
+
+test("a put overwrites neither another's personal value, nor a shared one by a personal one", async () => {
+  const { ada, bo, admin } = newSpace();
+  const put = (who, key, value, tag) => who.engram('store', `The city is ${value}`, '--key', key, '--tag', tag);
+  await put(ada, 'city', 'Faro', 'personal');
+  await put(ada, 'office', 'Linz', 'team');
+  for (const [who, tag] of [
+    [bo, 'personal'],
+    [bo, 'team'],
+    [admin, 'personal'],
+  ])
+    expect((await put(who, 'city', 'Graz', tag)).err).toContain('personal memory of another key');
+  await expect(bo.client.put('city', 'Graz', { tags: ['personal'] })).rejects.toThrow('another key');
+  expect((await put(bo, 'office', 'Graz', 'personal')).err).toContain('is shared');
+  await put(ada, 'city', 'Porto', 'personal');
+  await put(bo, 'office', 'Wels', 'team');
+  expect(await ada.texts('city')).toEqual(['The city is Porto', 'The city is Wels']);
+});
+
+test("the command's filter forgets all that the key may, and says that others' stay", async () => {
+  const { ada, bo } = newSpace();
+  await ada.mcp('remember', { ...draft, tags: ['personal', 'style'] });
+  const { id } = await bo.mcp('remember', { content: 'Answer in Dutch', tags: ['personal'] });
+  await bo.mcp('remember', { content: 'Answer in Welsh', tags: ['style'], supersedes: id });
+  await bo.mcp('remember', { content: 'Answer briefly', tags: ['style'] });
+  for (const flag of ['--dry-run', '--yes'])
+    expect(await bo.engram('forget', '--tag', 'style', flag)).toMatchObject({
+      code: 0,
+      out: expect.stringContaining('2 memories and 1 earlier version'),
+      err: expect.stringContaining('other keys match too, and stay'),
+    });
+  expect([await ada.texts('answer'), await bo.texts('answer')]).toEqual([[rule], []]);
+  expect(await ada.engram('forget', '--tag', 'style', '--yes')).toMatchObject({ code: 0, err: '' });
+});
+
+test('two people sync personal notes with one path, and each has their own @slow', async () => {
+  const { space, ada, bo } = newSpace();
+  const sync = async ({ key }, name: string, doctor: string) => {
+    lab.write(`${name}/notes/n.md`, `# Health\n\nMy doctor is ${doctor}\n\n# Care\n\nSee a doctor yearly\n`);
+    const options = { env: { ENGRAM_KEY: key, CLAUDE_PROJECT_DIR: join(lab.home, name, 'notes') } };
+    expect(await lab.engram(['projects', 'merge', 'personal'], options)).toMatchObject({ code: 0 });
+    const file = join(lab.home, name, 'notes/n.md');
+    expect(await lab.engram(['import', file, '--sync', '--space', space], options)).toMatchObject({ code: 0 });
+  };
+  for (const name of ['ada', 'bo']) lab.repository(`${name}/notes`);
+  await sync(ada, 'ada', 'Quill');
+  for (const doctor of ['Penn', 'Reed']) await sync(bo, 'bo', doctor);
+  const notesWith = (doctor: string) => ['yearly', doctor].map((word) => expect.stringContaining(word));
+  expect([await ada.texts('doctor'), await bo.texts('doctor')]).toEqual([notesWith('Quill'), notesWith('Reed')]);
+});
+
+test('an agent is told the id of a project with the name of its own, and of no other', async () => {
+  const { space, ada } = newSpace();
+  for (const owner of ['one', 'two']) lab.repository(`${owner}/api`, `git@git.example:${owner}/api`);
+  const [one, two] = await Promise.all(['one/api', 'two/api'].map((path) => person(space, ada.key, path).agent()));
+  const { id } = await one.remember(before);
+  await expect((await ada.agent()).call('forget', { id })).rejects.toThrow('give its name');
+  const refusal = await two.call('forget', { id, project: 'api' }).catch(String);
+  const project = /give its id \W+(\w+)/.exec(refusal)[1];
+  expect((await two.remember(now, { supersedes: id })).warning).toContain(project);
+  expect(await two.call('forget', { id, project })).toMatchObject({ forgotten: true });
 });
 
 test("a key cannot store a memory for another key's agents", async () => {
@@ -128,7 +280,10 @@ test("another writer neither corrects nor forgets it, and an admin's correction 
   for (const metadata of replacing)
     expect((await bo.http('POST', '/memory', { content: 'No', metadata })).status).toBe(403);
   expect((await bo.http('DELETE', `/memory/${id}`)).status).toBe(403);
-  expect((await bo.engram('forget', '--tag', 'personal', '--yes')).err).toContain('personal memory of another key');
+  expect((await bo.engram('forget', id, '--dry-run')).err).toContain('personal memory of another key');
+  expect((await ada.engram('forget', id, '--dry-run')).out).toContain('would forget');
+  const erasure = { tag: 'personal', confirm: true };
+  expect((await bo.http('POST', `/spaces/${space}/forget`, erasure)).status).toBe(403);
   for (const other of [bo, admin]) {
     expect(await other.mcp('forget', { id })).toHaveProperty('error');
     expect(await other.mcp('remember', { content: 'No', supersedes: id })).toHaveProperty('error');

@@ -7,7 +7,7 @@
 // The page bundles this file.
 import type { EngramClientOptions } from '@engram/client';
 import { originKeys, personal } from './origins.js';
-import { isPersonal, projectIdOf, type Copy } from './repeats/copies.js';
+import { isPersonal, projectIdOf, textKey, type Copy } from './repeats/copies.js';
 import { isMarked } from './repeats/marks.js';
 
 /** Engram's own clients send it. A request without it gets metadata as it was sent. */
@@ -39,6 +39,8 @@ interface Ownable {
   readonly metadata?: Copy['metadata'] | undefined;
 }
 
+type Version = Ownable & Pick<Copy, 'content'>;
+
 /** Stored data: the owner is recorded as `[kind, id]`. No filter asks whether a key exists, but one can ask for a member. */
 const kinds = { personal: 'key', said: 'said' } as const;
 /** Stored data: a third member, for metadata that was sent as `{}`. */
@@ -47,7 +49,10 @@ const emptyMetadata = '{}';
 const via = ' via ';
 
 function kindOf({ id, tags = [], metadata = {} }: Ownable): string | undefined {
-  if (isPersonal({ tags, metadata })) return kinds.personal;
+  const recorded = metadata[originKeys.owner];
+  // The later versions of a personal memory may have any tags.
+  if (isPersonal({ tags, metadata }) || (Array.isArray(recorded) && recorded[0] === kinds.personal))
+    return kinds.personal;
   return id !== undefined && isMarked({ id }) && projectIdOf({ metadata }) === undefined ? kinds.said : undefined;
 }
 
@@ -64,12 +69,16 @@ export function personOf(memory: Ownable): string | undefined {
   return owner !== undefined && kindOf(memory) === kinds.personal ? owner : undefined;
 }
 
-export function withOwner<Memory extends Ownable>(memory: Memory, owner: string | undefined): Memory {
-  if (owner === ownerOf(memory)) return memory;
+export function withOwner<Memory extends Ownable>(
+  memory: Memory,
+  owner: string | undefined,
+  kind = kindOf(memory),
+): Memory {
+  if (owner === ownerOf(memory) && kind === kindOf(memory)) return memory;
   const sent = asSent(memory);
   if (owner === undefined) return sent;
   const isEmpty = sent.metadata !== undefined && Object.keys(sent.metadata).length === 0;
-  const recorded = [kindOf(memory), owner, ...(isEmpty ? [emptyMetadata] : [])];
+  const recorded = [kind, owner, ...(isEmpty ? [emptyMetadata] : [])];
   return { ...sent, metadata: { ...sent.metadata, [originKeys.owner]: recorded } };
 }
 
@@ -81,10 +90,10 @@ function asSent<Memory extends Ownable>(memory: Memory): Memory {
   return (hadMetadata ? { ...rest, metadata: sent } : rest) as Memory;
 }
 
-/** Conditions of `match`. The first two find all that a person's agents may read, and the third the rest. */
+/** Conditions of `match`. The first two find all that a person's agents may read, each memory once, and the third the rest. */
 export const ownerFilters = (id: string | undefined) => ({
   ofEverybody: { [originKeys.owner]: { ne: kinds.personal } },
-  ofPerson: { [originKeys.owner]: { eq: id ?? '' } },
+  ofPerson: { [originKeys.owner]: { eq: id ?? '', ne: kinds.said } },
   ofOthers: { [originKeys.owner]: { eq: kinds.personal, ne: id ?? '' } },
 });
 
@@ -100,33 +109,57 @@ export function asSeenBy<Memory extends Ownable>({ id, ownsAll, view }: Person, 
 export const mayChangeAll = ({ isAdmin, ownsAll, view }: Person): boolean => ownsAll || (isAdmin && view !== 'own');
 
 /** A program pins its records to keep them from expiring, so a pin alone keeps only Engram's own clients away. */
+export function isOnlyPinned({ tags = [], metadata = {} }: Ownable): boolean {
+  return isPersonal({ tags, metadata }) && projectIdOf({ metadata }) === undefined && !tags.includes(personal);
+}
+
+export const isRecordFor = ({ view }: Person, memory: Ownable): boolean => view === undefined && isOnlyPinned(memory);
+
 export function mayChange(person: Person, memory: Ownable): boolean {
   const owner = personOf(memory);
   if (owner === undefined || mayChangeAll(person) || owner.split(via).at(-1) === person.id) return true;
-  return (
-    person.view === undefined &&
-    projectIdOf({ metadata: memory.metadata! }) === undefined &&
-    !memory.tags?.includes(personal)
-  );
+  return isRecordFor(person, memory);
 }
 
 /**
- * The owner of a new memory. Only an admin can store one for somebody else.
+ * A new memory with its owner. Only an admin can store one for somebody else.
  *
- * @param older The memory that it supersedes. The next version of everybody's memory is everybody's too.
+ * A version has the readers of the one that it replaces, whatever its tags are. So no personal text reaches others, and none takes
+ * the place of what they share.
+ *
+ * @param replaced What it supersedes or overwrites, its predecessor first. The person may change each.
  * @param isKey Whether the cluster has a key with this id. An export of another cluster names others.
+ * @returns undefined if it is meant to be personal, and would replace a shared memory
  */
-export function ownerOfNew(
+export function withOwnerOfNew<Draft extends Version>(
   person: Person,
-  draft: Ownable,
-  older: Ownable | undefined,
+  draft: Draft,
+  replaced: readonly Version[],
   isKey: (id: string) => boolean,
-): string | undefined {
+): Draft | undefined {
   const claimed = ownerOf(draft);
   const isTrusted = mayChangeAll(person);
-  if (claimed !== undefined && isTrusted) return claimed;
-  const followsPersonal = older !== undefined && kindOf(older) === kinds.personal;
-  if (followsPersonal && (isTrusted || ownerOf(older) === undefined)) return ownerOf(older);
+  if (claimed !== undefined && isTrusted) return draft;
   const [first] = claimed?.split(via) ?? [];
-  return first !== undefined && first !== person.id && isKey(first) ? first + via + person.id : person.id;
+  const writer = first !== undefined && first !== person.id && isKey(first) ? first + via + person.id : person.id;
+  const personalOne = replaced.find((older) => personOf(older) !== undefined && !isRecordFor(person, older));
+  if (personalOne === undefined && kindOf(draft) !== kinds.personal)
+    return isOwnable(draft) ? withOwner(draft, writer) : draft;
+  const owner = personalOne !== undefined && isTrusted ? personOf(personalOne) : writer;
+  // Who pins their own words, or joins them to a personal memory, takes nothing from others.
+  const takesOwnWords = personalOne !== undefined || isOnlyPinned(draft);
+  const shared = replaced.filter(
+    (older) => personOf(older) === undefined && !(takesOwnWords && ownerOf(older) === person.id),
+  );
+  if (shared.length === 0 || owner === undefined) return withOwner(draft, owner, kinds.personal);
+  const staysShared = (older: Version): boolean =>
+    isRecordFor(person, draft) ||
+    (isTrusted && kindOf(older) === kinds.personal) ||
+    (textKey(older.content) === textKey(draft.content) && (isOnlyPinned(draft) || isMeantPersonal(older)));
+  if (personalOne === undefined && shared.every(staysShared)) return withOwner(draft, undefined);
+  // An admin imports the chains of releases without owners.
+  return isTrusted ? withOwner(draft, owner, kinds.personal) : undefined;
 }
+
+/** Whether more than a pin makes it personal. */
+export const isMeantPersonal = (memory: Ownable): boolean => kindOf(memory) === kinds.personal && !isOnlyPinned(memory);

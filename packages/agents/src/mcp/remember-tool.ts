@@ -22,8 +22,8 @@ import { endedByCorrecting, isInReach, safeToForget } from './offered-copies.js'
 import { knownCopies, similarMemories, unchangedBy } from './repeated-writes.js';
 import { text, texts } from './tool-arguments.js';
 import {
+  adviceIfElsewhere,
   idOf,
-  liesElsewhere,
   loadCore,
   masked,
   msOf,
@@ -144,7 +144,8 @@ async function remember(call: ToolCall, given: Given): Promise<Remembered> {
     return { ...stored, ...textsOf({ warning: sentences(why, stored.warning) }) };
   };
   if (supersedes === undefined) return writeAsNew(namesAnother(given.project, reader.project) && unusedProjectWarning);
-  if (await liesElsewhere(call, idOf('supersedes', supersedes), where)) return writeAsNew(foreignWarning);
+  const advice = await adviceIfElsewhere(call, idOf('supersedes', supersedes), where);
+  if (advice !== undefined) return writeAsNew(`${foreignWarning} ${advice}`);
   const reads = { get: (id: string) => memories.get(id, where), search: searchIn(memories, where) };
   return correctPresentVersion(reads, supersedes, {
     draftFor: (target) => statementOf(said, target, reader.project),
@@ -218,7 +219,7 @@ function metadataAfter(older: Copy | undefined, { content, tags, own }: Said, pr
       : {
           ...inheritedMetadata(older.metadata),
           ...correctionOrigin(older, project),
-          ...newOrigin(content, tags, undefined),
+          ...newOrigin(content, tags, undefined, older.content),
         };
   return {
     ...origin,

@@ -8,7 +8,9 @@ import type * as Core from '@engram/memory/internal/core';
 import type { CallToolResult, InputRequiredResult, McpServer, ServerContext } from '@modelcontextprotocol/server';
 import type { z } from 'zod';
 import { parseTimestamp } from '@engram/common/rfc3339';
+import { originKeys } from '../origins.js';
 import type { RememberOnce } from '../remember-once.js';
+import { namesAnother } from '../repeats/projects.js';
 import type { Search } from '../repeats/search.js';
 import { maskSecretsInTurns } from '../secrets/index.js';
 import { dateAsTimestamp, type Edge, type Zone } from '@engram/common/zones';
@@ -69,18 +71,21 @@ export function searchIn(memories: ToolMemories, where: Where & { readonly timeo
   return (cue, limit) => memories.recall(cue, { limit, ...where });
 }
 
-/** Whether a call would reach the memory if it named its project. */
-export async function liesElsewhere({ unfiltered, reach }: ToolCall, id: string, where: Where): Promise<boolean> {
-  const found = await unfiltered.get(id, where);
-  return found !== undefined && (await reach.hidingIn(where).askableAmong([found])).length > 0;
+/** What to tell the agent, if a call would reach the memory by naming its project. */
+export async function adviceIfElsewhere(call: ToolCall, id: string, where: Where): Promise<string | undefined> {
+  const found = await call.unfiltered.get(id, where);
+  if (found === undefined || (await call.reach.hidingIn(where).askableAmong([found])).length === 0) return undefined;
+  const { [originKeys.project]: projectId, [originKeys.projectName]: name } = found.metadata ?? {};
+  return typeof name === 'string' && !namesAnother(name, call.reader.project)
+    ? `It has the name of this one. If the user means that project, give its id ${JSON.stringify(projectId)} as \`project\`.`
+    : 'If the user means that project, give its name as `project`.';
 }
 
 /** An empty result would say that there is no such memory. */
 export async function refuseIfElsewhere(call: ToolCall, id: string, where: Where): Promise<void> {
-  if (!(await liesElsewhere(call, id, where))) return;
-  throw new EngramError('forbidden', `${id} belongs to another project; nothing was changed`, {
-    hint: 'If the user means that project, give its name as `project`.',
-  });
+  const hint = await adviceIfElsewhere(call, id, where);
+  if (hint !== undefined)
+    throw new EngramError('forbidden', `${id} belongs to another project; nothing was changed`, { hint });
 }
 
 export async function masked(text: string, reader: Reader): Promise<{ readonly text: string; readonly count: number }> {

@@ -11,7 +11,7 @@ import type { Where } from './tool-call.js';
 export const forgottenAtOnceMax = 50;
 
 export const foreignWarning =
-  'The memory to supersede is of another project, and still holds there. Yours was stored as a new one. If the user means that project, give its name as `project`.';
+  'The memory to supersede is of another project, and still holds there. Yours was stored as a new one.';
 
 export const unusedProjectWarning =
   '`project` has an effect only with `supersedes`. The memory was not stored in that project.';

@@ -70,6 +70,11 @@ export class GuardedOperations implements MemoryOperations {
     return this.#operations.forget(space, id, options);
   }
 
+  async checkForget(space: SpaceId, id: MemoryId): Promise<void> {
+    this.#mustRead(space);
+    await this.#operations.checkForget?.(space, id);
+  }
+
   /** The audit log has no filter, which may itself name a person. */
   get erasure(): ErasureOperations {
     const erasure = this.#operations.erasure;

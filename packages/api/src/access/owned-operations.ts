@@ -1,5 +1,7 @@
 /** Applies the rule of `@engram/agents/owners` to a request, on the node that has received it. Other memories pass as they are. */
+import { isDeepStrictEqual } from 'node:util';
 import { earlierVersionsOf } from '@engram/agents/corrections';
+import { originKeys } from '@engram/agents/origins';
 import * as owners from '@engram/agents/owners';
 import { bestOf, callsAtOnce } from '@engram/agents/repeats/search';
 import { inBatches } from '@engram/common/in-batches';
@@ -19,6 +21,7 @@ import { isMemoryId } from '@engram/kernel/internal/core';
 import { distinct } from '@engram/kernel/internal/values';
 import type { Memory } from '@engram/memory';
 import { metadataKeys } from '@engram/memory/internal/choices';
+import { slotOfKey } from '@engram/memory/internal/node';
 
 type Given<Name extends keyof MemoryOperations> = Parameters<
   Extract<MemoryOperations[Name], (...given: never[]) => unknown>
@@ -59,8 +62,12 @@ export class OwnedOperations implements MemoryOperations {
   }
 
   async forget(...[space, id, options]: Given<'forget'>): Answer<'forget'> {
-    if (!owners.mayChangeAll(this.#person)) this.#mustChange(await this.#stored(space, id));
+    await this.checkForget(space, id);
     return this.#operations.forget(space, id, options);
+  }
+
+  async checkForget(space: SpaceId, id: MemoryId): Promise<void> {
+    if (!owners.mayChangeAll(this.#person)) this.#mustChange(await this.#stored(space, id));
   }
 
   get erasure(): ErasureOperations {
@@ -126,8 +133,8 @@ export class OwnedOperations implements MemoryOperations {
   }
 
   #concernsOwners(draft: MemoryDraft): boolean {
-    if (owners.isOwnable(draft)) return true;
-    return draft.metadata?.[metadataKeys.supersedes] !== undefined && !owners.mayChangeAll(this.#person);
+    if (owners.isOwnable(draft) || draft.metadata?.[metadataKeys.supersedes] !== undefined) return true;
+    return this.#checksKey(draft);
   }
 
   async #storeOwned(given: MemoryDraft, options: Given<'store'>[1]): Answer<'store'> {
@@ -152,7 +159,16 @@ export class OwnedOperations implements MemoryOperations {
       for (const [index, at] of places.entries()) results[at] = stored[index]!;
       return drafts;
     };
-    const first = await send((at) => this.#owned(given[at]!));
+    const byId = new Map<string, { readonly at: number; readonly owned: Promise<MemoryDraft> }>();
+    const first = await send((at) => {
+      const draft = given[at]!;
+      const owned = this.#owned(draft, async (id) => {
+        const before = byId.get(`${draft.space}/${id}`);
+        return before !== undefined && before.at < at ? before.owned.catch(() => undefined) : undefined;
+      });
+      if (draft.id !== undefined) byId.set(`${draft.space}/${draft.id}`, { at, owned });
+      return owned;
+    });
     await send(async (at) => {
       const result = results[at]!;
       return result.outcome === 'refused' && first[at] ? this.#secondTry(first[at], result.error) : undefined;
@@ -160,32 +176,56 @@ export class OwnedOperations implements MemoryOperations {
     return results.map((each) => (each.outcome === 'refused' ? each : { ...each, memory: this.#shown(each.memory) }));
   }
 
-  /** @throws EngramError `forbidden` if the draft would replace somebody else's memory */
-  async #owned(draft: MemoryDraft): Promise<MemoryDraft> {
+  /**
+   * @param inBatch The draft with this id that comes before it in its batch, with its owner.
+   * @throws EngramError `forbidden` if the draft would replace somebody else's memory, or a shared one by a personal one
+   */
+  async #owned(draft: MemoryDraft, inBatch?: (id: string) => Promise<MemoryDraft | undefined>): Promise<MemoryDraft> {
     if (!this.#concernsOwners(draft)) return draft;
     const [olderId, ...earlierIds] = earlierVersionsOf(draft.metadata).slice(0, replacedMax);
     const older = await this.#stored(draft.space, olderId);
-    this.#mustChange(older);
     const replacedAlready = earlierVersionsOf(older?.metadata);
-    if (!owners.mayChangeAll(this.#person))
-      for (const id of earlierIds)
-        if (!replacedAlready.includes(id)) this.#mustChange(await this.#stored(draft.space, id));
-    if (!owners.isOwnable(draft)) return draft;
-    return owners.withOwner(draft, owners.ownerOfNew(this.#person, draft, older, this.#isKey));
+    const others = owners.mayChangeAll(this.#person) ? [] : earlierIds.filter((id) => !replacedAlready.includes(id));
+    const slot = this.#checksKey(draft) ? slotOfKey(draft.metadata![metadataKeys.key]) : undefined;
+    const alsoIds = slot === undefined ? others : [slot, ...others];
+    const also = await inBatches(alsoIds, callsAtOnce, (id) => this.#stored(draft.space, id));
+    const replaced = [older, ...also].filter((memory) => memory !== undefined);
+    // A put names no memory, so an admin does not mean to correct somebody else's by it.
+    const isBlind = slot !== undefined && olderId === undefined && owners.ownerOf(draft) === undefined;
+    const person = isBlind && owners.isMeantPersonal(draft) ? { ...this.#person, isAdmin: false } : this.#person;
+    for (const memory of replaced) this.#mustChange(memory, person);
+    const pending = older === undefined && olderId !== undefined ? await inBatch?.(olderId) : undefined;
+    const versions = pending !== undefined && owners.personOf(pending) ? [pending, ...replaced] : replaced;
+    const owned = owners.withOwnerOfNew(person, draft, versions, this.#isKey);
+    if (owned !== undefined) return owned;
+    // Storing it again changes nothing.
+    const stored = await this.#stored(draft.space, draft.id);
+    if (stored !== undefined) return owners.withOwner(draft, owners.ownerOf(stored));
+    const { id } = replaced.find((memory) => owners.personOf(memory) === undefined)!;
+    throw new EngramError('forbidden', `${id} is shared, so a personal memory cannot replace it; nothing was stored.`, {
+      hint: 'Store yours as a new memory, without supersedes or under another key. Others can read the shared one until it is forgotten.',
+      details: { id },
+    });
+  }
+
+  /** Whether it is a put that reads what it overwrites. The ordinary puts of programs cost no read. */
+  #checksKey(draft: MemoryDraft): boolean {
+    if (draft.metadata?.[metadataKeys.key] === undefined || this.#person.ownsAll) return false;
+    return this.#person.view !== undefined || owners.isMeantPersonal(draft);
   }
 
   /**
    * The owner is no part of what was sent, so it is no reason to refuse that. The same memory may be stored already for another
-   * owner or for none, and metadata at its limit has no room for one.
+   * owner or for none, and the metadata of a pinned record may have no room for one.
    */
   async #secondTry(draft: MemoryDraft, error: unknown): Promise<MemoryDraft | undefined> {
     if (!(error instanceof EngramError) || !owners.isOwnable(draft)) return undefined;
+    const lacksRoom = error.details['field'] === 'metadata' && !owners.isMeantPersonal(draft);
     let second = draft;
     if (error.code === 'id_conflict') {
       const stored = await this.#stored(draft.space, draft.id);
       if (stored !== undefined) second = owners.withOwner(draft, owners.ownerOf(stored));
-    } else if (error.code === 'idempotency_conflict' || error.details['field'] === 'metadata')
-      second = owners.withOwner(draft, undefined);
+    } else if (error.code === 'idempotency_conflict' || lacksRoom) second = owners.withOwner(draft, undefined);
     return second === draft ? undefined : second;
   }
 
@@ -193,8 +233,8 @@ export class OwnedOperations implements MemoryOperations {
     return isMemoryId(id) ? unlessAbsent(() => this.#operations.get(space, id)) : undefined;
   }
 
-  #mustChange(memory: Memory | undefined): void {
-    if (memory === undefined || owners.mayChange(this.#person, memory)) return;
+  #mustChange(memory: Memory | undefined, person = this.#person): void {
+    if (memory === undefined || owners.mayChange(person, memory)) return;
     throw new EngramError('forbidden', `${memory.id} is a personal memory of another key; nothing was changed.`, {
       hint: 'Leave that memory out, or use the key that has stored it, or one with the role admin.',
       details: { id: memory.id },
@@ -204,7 +244,10 @@ export class OwnedOperations implements MemoryOperations {
   /** Leaving them out in silence would pass for a complete erasure. */
   async #mustChangeMatches(space: SpaceId, request: Parameters<ErasureOperations['forgetMatching']>[1]): Promise<void> {
     const { confirm: _, cursor, ...filter } = request;
-    const match = { ...filter.match, ...owners.ownerFilters(this.#person.id).ofOthers };
+    const { ofEverybody, ofPerson, ofOthers } = owners.ownerFilters(this.#person.id);
+    const asked = { [originKeys.owner]: filter.match?.[originKeys.owner] };
+    if (isDeepStrictEqual(asked, ofEverybody) || isDeepStrictEqual(asked, ofPerson)) return;
+    const match = { ...filter.match, ...ofOthers };
     let next = cursor;
     do {
       const range = { ...filter, match, limit: 100, embeddings: false, ...(next !== undefined && { after: next }) };

@@ -58,7 +58,7 @@ export function forgetOne(
   });
 }
 
-/** It only reads. It fails where the forget would find no memory. */
+/** It only reads. It fails where the forget would find no memory, or somebody else's. */
 function previewForget(
   context: RouteContext,
   request: RequestWith<object>,
@@ -70,6 +70,7 @@ function previewForget(
     const operations = context.memoryFor(request);
     const id = parseId();
     const found = await unlessForgotten(id, () => operations.get(space, id));
+    await operations.checkForget?.(space, id);
     // A repeated forget still takes the exchanges of its memory. Those of a key stay while the key has a later version.
     const isReplacedVersion = found === undefined && withoutVersion(id) !== id;
     const list = async ({ after, limit = 100, match }: ListFrom) =>

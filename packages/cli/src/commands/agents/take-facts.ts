@@ -28,7 +28,9 @@ export async function takeFacts(
     // Superseding the version of a key puts that key.
     const older = metadataKeys.key in before ? id : newIds.get(before[metadataKeys.supersedes]);
     const metadata = {
-      ...Object.fromEntries(Object.entries(before).filter(([key]) => !chainKeys.includes(key))),
+      ...Object.fromEntries(
+        Object.entries(before).filter(([key]) => !chainKeys.includes(key) && key !== originKeys.owner),
+      ),
       ...projectMetadata(project),
       ...(older !== undefined && { [metadataKeys.supersedes]: older }),
     };

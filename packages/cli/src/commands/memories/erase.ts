@@ -3,9 +3,12 @@ import type { Wire } from '@engram/api/http/types';
 import { parseMatch, parseMetadataFilter, refuseComparisons } from '@engram/api/metadata-filter';
 import { optOutsIn } from '@engram/agents/opt-outs';
 import { originKeys } from '@engram/agents/origins';
+import { ownerFilters } from '@engram/agents/owners';
 import { unlessBug } from '@engram/agents/repeats';
+import { readSecretKey } from '@engram/api/access/secret-key';
 import { pagesOf } from '@engram/api/client/node-search';
-import type { ApiClient } from '@engram/api/client/api-client';
+import type { ApiClient, ListPage } from '@engram/api/client/api-client';
+import { EngramError } from '@engram/kernel';
 import { ask, exitCodes, harmless, jsonText, print } from '@engram/common/terminal';
 import type { Cli } from '../cli.js';
 import { UsageError } from '@engram/common/usage-error';
@@ -28,25 +31,43 @@ export interface ForgetMatchingOptions extends EraseOptions, FilterOptions {
   readonly tag?: string;
 }
 
+type Filter = Wire<'ForgetMatching'>;
+
 /** @returns the exit code */
 export async function forgetMatching(cli: Cli, client: ApiClient, options: ForgetMatchingOptions): Promise<number> {
   const { space = 'default', tag, after, before, match, dryRun, json } = options;
   const fields = metadataFields(options);
   const conditions = match && parseMatch(match);
-  const filter: Wire<'ForgetMatching'> = {
+  const filter: Filter = {
     ...(tag !== undefined && { tag }),
     ...(after !== undefined && { after }),
     ...(before !== undefined && { before }),
     ...(fields.length > 0 && { metadata: parseMetadataFilter(fields) }),
     ...(conditions && { match: conditions }),
   };
-  let found = await inSteps(cli, client, space, filter, new Progress(cli, { label: 'counting', format: String }));
+  const count = (filters: readonly Filter[]) =>
+    inSteps(cli, client, space, filters, new Progress(cli, { label: 'counting', format: String }));
+  let filters = [filter];
+  let found = await count(filters).catch((error: unknown) => {
+    filters = withoutOthers(client, filter, error);
+    return count(filters);
+  });
   const total = found.matched;
   if (total === 0) refuseComparisons(fields);
   const listed = { space, tag, after, before, metadata: fields, match, limit: 1_000 };
   if (conditions) await refuseAmbiguousBounds(client, listed, conditions);
-  const firstPage = total === 0 ? undefined : await client.list(listed).catch(unlessBug);
-  const earlier = firstPage === undefined ? [] : await earlierVersionsOfMatches(client, listed, firstPage);
+  const firstPages: ListPage[] = [];
+  const earlier: string[] = [];
+  const sparesOthers = filters.length > 1;
+  for (const each of total === 0 ? [] : filters) {
+    const part = sparesOthers ? { ...listed, match: [JSON.stringify(each.match)] } : listed;
+    const page = await client.list(part).catch(unlessBug);
+    if (page === undefined) continue;
+    firstPages.push(page);
+    for (const id of await earlierVersionsOfMatches(client, part, page)) earlier.push(id);
+  }
+  if (sparesOthers)
+    print(cli.stderr, 'note: the personal memories of other keys match too, and stay; an admin can forget them');
   const andEarlier = earlier.length === 0 ? '' : ` and ${counted(earlier.length, 'earlier version')}`;
   let forgotten = 0;
   if (dryRun !== true) {
@@ -59,13 +80,15 @@ export async function forgetMatching(cli: Cli, client: ApiClient, options: Forge
     // With nothing left, this still waits until the replicas have what an interrupted run forgot.
     if (total > 0 || options.yes === true) {
       const progress = new Progress(cli, { label: 'forgetting', total: total || undefined, format: String });
-      found = await inSteps(cli, client, space, { ...filter, confirm: true }, progress);
+      const confirmed = filters.map((each) => ({ ...each, confirm: true }));
+      found = await inSteps(cli, client, space, confirmed, progress);
       forgotten = found.matched;
     }
   }
   const { matched, missing } = found;
   // A dry run that has not listed all matches cannot tell which memories would stay.
-  const facts = dryRun === true && firstPage?.next !== undefined ? [] : (firstPage?.memories ?? []);
+  const isCut = dryRun === true && firstPages.some(({ next }) => next !== undefined);
+  const facts = isCut ? [] : firstPages.flatMap((page) => page.memories);
   const lookalikes = await lookalikesLeftBy(client, space, facts, new Set([...facts.map(({ id }) => id), ...earlier]));
   const what = dryRun === true ? `would forget ${memories(matched)}` : `forgot ${memories(forgotten)}`;
   const versions = earlier.length > 0 && { earlier_versions: earlier };
@@ -82,6 +105,20 @@ export async function forgetMatching(cli: Cli, client: ApiClient, options: Forge
     harmless(`partial: what only ${missing.join(', ')} may have was not seen; run this again when all nodes are back`),
   );
   return exitCodes.partial;
+}
+
+/**
+ * The filters for what the caller may forget, after the node has refused a filter. A refusal that other people's personal
+ * memories have not caused comes again.
+ *
+ * @throws any other error
+ */
+function withoutOthers(client: ApiClient, filter: Filter, error: unknown): Filter[] {
+  const isRefused = error instanceof EngramError && error.code === 'forbidden';
+  const key = readSecretKey(client.target.key ?? '');
+  if (!isRefused || key === undefined || filter.match?.[originKeys.owner] !== undefined) throw error;
+  const { ofEverybody, ofPerson } = ownerFilters(key.id);
+  return [ofEverybody, ofPerson].map((owner) => ({ ...filter, match: { ...filter.match, ...owner } }));
 }
 
 /** @returns the exit code */
@@ -109,24 +146,25 @@ async function inSteps(
   cli: Cli,
   client: ApiClient,
   space: string,
-  request: Wire<'ForgetMatching'>,
+  requests: readonly Filter[],
   progress: Progress,
 ): Promise<{ readonly matched: number; readonly missing: readonly string[] }> {
   const missing = new Set<string>();
   let matched = 0;
   let cursor: string | undefined;
   try {
-    do {
-      const body = { ...request, ...(cursor !== undefined && { cursor }) };
-      const step = await withRetries(cli, () => client.forgetMatching(space, body));
-      for (const node of step.missing_nodes) missing.add(node);
-      matched += step.matched;
-      progress.update(
-        matched,
-        request.confirm === true ? 'can be interrupted and run again' : 'nothing is changed yet',
-      );
-      cursor = step.next;
-    } while (cursor !== undefined);
+    for (const request of requests)
+      do {
+        const body = { ...request, ...(cursor !== undefined && { cursor }) };
+        const step = await withRetries(cli, () => client.forgetMatching(space, body));
+        for (const node of step.missing_nodes) missing.add(node);
+        matched += step.matched;
+        progress.update(
+          matched,
+          request.confirm === true ? 'can be interrupted and run again' : 'nothing is changed yet',
+        );
+        cursor = step.next;
+      } while (cursor !== undefined);
   } finally {
     progress.stop();
   }

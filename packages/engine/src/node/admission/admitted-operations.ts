@@ -7,8 +7,8 @@ import type { Caller, MemoryOperations, OperationsFor } from '../routing/operati
 import { failsForNow, notAdmitted, type LaneName, type RequestQueues, type Work } from './request-queues.js';
 
 type Operation = Exclude<keyof MemoryOperations, 'session' | 'staleReason' | 'erasure'>;
-type Given<Name extends Operation> = Parameters<MemoryOperations[Name]>;
-type Answer<Name extends Operation> = Promise<Awaited<ReturnType<MemoryOperations[Name]>>>;
+type Given<Name extends Operation> = Parameters<NonNullable<MemoryOperations[Name]>>;
+type Answer<Name extends Operation> = Promise<Awaited<ReturnType<NonNullable<MemoryOperations[Name]>>>>;
 
 export interface AdmittedOptions {
   readonly queues: RequestQueues;

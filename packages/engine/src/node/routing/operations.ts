@@ -85,6 +85,8 @@ export interface MemoryOperations {
   storeBatch(drafts: readonly MemoryDraft[], options?: WriteOptions): Promise<readonly BatchResult[]>;
   /** Deletes a memory permanently. */
   forget(space: SpaceId, id: MemoryId, options?: WriteOptions): Promise<ForgetResult>;
+  /** For a dry run: throws if the memory is not the caller's to forget. Absent where memories have no owners. */
+  checkForget?(space: SpaceId, id: MemoryId): Promise<void>;
   /** Returns one memory by its id. */
   get(space: SpaceId, id: MemoryId): Memory | Promise<Memory>;
   /** Returns one page of a space, by id. */
