@@ -51,9 +51,16 @@ const place = (source: string, isSecret: Label[2], flags = ''): Label => [
   isSecret,
 ];
 
+const anyProgram = new RegExp(`\\b(?:${passwordOptions.map(([programs]) => programs).join('|')}) `);
+
 export const placesInCommands: readonly Label[] = [
-  ...passwordOptions.map(([programs, option]) =>
-    place(`\\b(?:${programs})${others} ${option}${argument}`, isPasswordArgument),
+  ...passwordOptions.map(
+    ([programs, option]): Label => [
+      'password',
+      new RegExp(`\\b(?:${programs})${others} ${option}${argument}`, 'dg'),
+      isPasswordArgument,
+      anyProgram,
+    ],
   ),
   place(`\\b(?:${positions.join('|')}) ${argument}`, isMarked),
   place(`${printed}${argument}["']? ?\\| ?${readsPassword}`, isGiven),

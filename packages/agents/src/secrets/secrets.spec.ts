@@ -64,6 +64,20 @@ test.each([
   ["SECRET_KEY = '§'", `(${random(9)}&a=$%${random(30)})`.toLowerCase()],
   ["define('NONCE_SALT', '§');", `<${random(9)} |{~;${random(11)}+ ?]`],
   ['<password>§</password>', random(20)],
+  ['<password>§</password>', 'Mv3nS3cret'],
+  ['<db.password>\n  §\n</db.password>', 'swordfish'],
+  ['<ws:Password Type="text"><![CDATA[§]]></ws:Password>', 'hunter2'],
+  ['<property name="db.password" value="§"/>', 'hunter2'],
+  ['| user | password |\n|--|--|\n| - | - |\n| admin | § |', 'Xk29!fjq7'],
+  ['User: | Host | **Passwort** | Port |\r\n|:-|:-:|-|\r\n|| `§` | 5432 |\r\n\r\n| a | walrus |', 'swordfish'],
+  ['Admin password | Role\n--- | ---\n§ | operator', String.raw`Xk2\|9fjq7`],
+  ['| Host | db |\n|-|-|\n| Password | § |', 'Autumn2031'],
+  ['Das Passwort ist §.', 'Sonnenschein'],
+  ['Das Passwort ist §.', 'schwertfisch7'],
+  ['Das Passwort ist §.', 'schwertfisch'],
+  ['Das Passwort ist "§".', 'falsch'],
+  ['Das Passwort lautet §.', 'abgelaufen'],
+  ['PASSWORT=§', 'lustig'],
   ['- name: MAIL_TOKEN\n  value: §', random(20)],
   ['| Key | **§** |', random(20)],
   ['Cookie: sessionid=§; theme=dark', random(32)],
@@ -119,6 +133,15 @@ test.each([
   `the fix for the token is ${commit}`,
   'The password is required, and the password is stored in the vault.',
   'the password is wrong',
+  'Das Passwort ist falsch. Das Passwort ist abgelaufen. Das Passwort ist erforderlich.',
+  'Das Passwort für den Router ist ungültig, das Passwort ist verschlüsselt. Das Passwort ist 8-stellig.',
+  'Das Passwort ist zurückgesetzt!\nPasswort: erforderlich',
+  '<password>${env.DB_PASSWORD}</password> <password>Enter it here</password> <password></password>',
+  '<input type=password><b>Remember1</b> <usePassword>true</usePassword> <string name="password">Passwort</string>',
+  'ssh <user>:<password>@host1, then </password>',
+  '| user | password |\n|-|-|\n| ada | required |\n| bo | in the vault |\n| cy | `$DB_PASSWORD` |\n| di | ---- |',
+  '| Route | Needs password | Password policy |\n|-|-|-|\n| login2 | always | Strict2024 |',
+  '| Field | Type |\n|-|-|\n| password | varchar(255) |\n| password | string |',
   `${commit} is the password fix`,
   `${random(20)} is the cache key`,
   'use process.env.MAIL_KEY as the API key',
@@ -180,6 +203,11 @@ test('a part of a text has no piece of a secret that it cuts through', () => {
   const text = 'one password=hunter2 two password=hunter3 three';
   expect(maskedPart(text, 15, 37)).toBe('[secret] two password=[secret]');
   expect(maskedPart(text, 21, 24)).toBe('two');
+});
+
+test('a column of passwords is masked to the end of a long table', async () => {
+  const table = `| user | password |\n|-|-|\n${'| ada | swordfish |\n'.repeat(3_000)}`;
+  expect(await maskSecretsInTurns(table, async () => {})).toMatchObject({ count: 3_000 });
 });
 
 test('a long text is masked in turns, with the same result', async () => {

@@ -4,6 +4,7 @@ import { labelledSecrets, placesOfNames } from './labelled-secrets.js';
 import { randomSecrets } from './random-secrets.js';
 import type { Secret } from './secret.js';
 import { placesInSentences } from './spoken-secrets.js';
+import { tableSecrets } from './table-secrets.js';
 
 export const secretMask = '[secret]';
 
@@ -22,7 +23,12 @@ const labels = [...placesOfNames, ...placesInCommands, ...placesInSentences];
  * Looking random is not enough, so commit hashes and UUIDs stay. The time is linear in the length of the text.
  */
 export function findSecrets(text: string): Secret[] {
-  return joined([...knownTokens(text), ...labelledSecrets(text, labels), ...randomSecrets(text)]);
+  return joined([
+    ...knownTokens(text),
+    ...labelledSecrets(text, labels),
+    ...tableSecrets(text),
+    ...randomSecrets(text),
+  ]);
 }
 
 /** Replaces each credential with `[secret]`. Mask a text before it is split or shortened: half a key is not recognized. */
@@ -32,7 +38,8 @@ export function maskSecrets(text: string): Masked {
 
 /** The same in a node, which has other work to do meanwhile. */
 export async function maskSecretsInTurns(text: string, nextTurn: () => Promise<void>): Promise<Masked> {
-  const found: Secret[][] = [];
+  // The header of a table may lie further away than the margin.
+  const found = [tableSecrets(text)];
   for (let start = 0; start < text.length; start += turnCharacters) {
     if (start > 0) await nextTurn();
     found.push(secretsWithin(text, start, start + turnCharacters));

@@ -49,7 +49,7 @@ const versionOrQuantity = /^v?[\d.]+(?:-\w+)?$|\d\.\d$|^\d+[a-z]{1,3}$/;
 const nameInCode = /[(<[]|^[a-z\d]+(?:[_-][a-z\d]+)+$|^[a-z]+\d$|\dArray$/;
 
 /** Letters with a digit or a sign, in no shape that means something else. */
-function looksLikePassword(text: string): boolean {
+export function looksLikePassword(text: string): boolean {
   const isOther = [fileOrHost, versionOrQuantity, nameInCode].some((shape) => shape.test(text));
   return looksChosen(text) && /[a-z]/i.test(text) && !isOther;
 }
