@@ -13,7 +13,10 @@ function newSpace() {
   const space = `exports-${spaces++}`;
   const engram = (...argv: string[]) => lab.engram([...argv, '--space', space]);
   const write = (name: string, content: unknown) =>
-    lab.write(`${space}/${name}`, typeof content === 'string' ? content : JSON.stringify(content));
+    lab.write(
+      `${space}/${name}`,
+      typeof content === 'string' || Buffer.isBuffer(content) ? content : JSON.stringify(content),
+    );
   const importPath = async (name: string, ...flags: string[]) => {
     const { out, err, code } = await engram('import', `${lab.home}/${space}/${name}`, '--json', ...flags);
     return { ...JSON.parse(out), err, code };
@@ -169,9 +172,34 @@ describe.each([
   test('that is damaged near its start stores its intact chats, and names the bytes that it left out', async () => {
     const { importing, texts } = newSpace();
     const [one, two, three] = ['1', '2', '3'].map((id) => JSON.stringify(chat(glaze, { id })));
-    const err = expect.stringContaining(`conversation 1: is not JSON, so bytes 1 to ${one.length + 1} were left out`);
+    const err = expect.stringContaining(`conversation 1: is damaged, so bytes 1 to ${one.length + 1} were left out`);
     expect(await importing(`[${one.slice(1)},${two},${three}]`)).toMatchObject({ stored: 2, code: 1, err });
     expect(await texts()).toEqual([first, first]);
+  });
+
+  test.each([
+    ['a byte that is no UTF-8', 'conversations.json', Buffer.of(0xe4)],
+    ['zeros', 'conversations.json', Buffer.alloc(4_096)],
+    ['other bytes', '.', Buffer.from(Array.from({ length: 512 }, (_, at) => (at * 37) % 256))],
+  ])('loses only the chat that has %s', async (_name, path, damage) => {
+    const { write, importPath, texts } = newSpace();
+    const long = chat([glaze[0], ['a1', 'q1', 'Dust. '.repeat(900)]], { id: 'long' });
+    const bytes = Buffer.from(`\uFEFF${JSON.stringify([chat(glaze), long, chat(glaze, { id: 'other' })])}`);
+    damage.copy(bytes, bytes.indexOf('Dust.'));
+    write('conversations.json', bytes);
+    const err = expect.stringContaining('conversation 2: is damaged, so bytes');
+    expect(await importPath(path)).toMatchObject({ stored: 2, failed: 1, code: 1, err });
+    expect(await texts()).toEqual([first, first]);
+  });
+
+  test('in another encoding is not damaged', async () => {
+    const { write, engram, importing, space, texts } = newSpace();
+    const json = JSON.stringify([chat([['q1', null, 'Grüße']])]);
+    write('conversations.json', Buffer.from(json, 'utf16le'));
+    expect((await engram('import', `${lab.home}/${space}/conversations.json`)).err).toContain('--encoding utf-16le');
+    expect(await importing(Buffer.from(`\uFEFF${json}`, 'utf16le'))).toMatchObject({ stored: 1, code: 0 });
+    expect(await importing(Buffer.from(json, 'latin1'), '--encoding', 'windows-1252')).toMatchObject({ code: 0 });
+    expect(await texts()).toEqual(['User: Grüße']);
   });
 
   test('does not bring back the words of a forgotten part in a longer reading', async () => {
@@ -279,8 +307,14 @@ describe('ChatGPT', () => {
     const branch = chatGpt(continued.with(1, from('source', glaze[1])), { id: 'branch' });
     /** Release 0.8.0 read a branch like any chat. */
     const unmarked = chatGpt(continued, { id: 'branch' });
+    /** It has no mark, but was begun after its first answer. */
+    const later = { ...unmarked, create_time: secondsAt(2) };
 
     test.each([
+      [[[later, source]]],
+      [[[source, later]]],
+      [[[source], [later, source]]],
+      [[[later], [later, source]]],
       [[[branch, source]]],
       [[[source, branch]]],
       [[[branch], [source]]],
@@ -299,6 +333,24 @@ describe('ChatGPT', () => {
       await engram('forget', (await stored()).find(({ content }) => content === first).id);
       expect(await importing([branch, ...exports.at(-1)])).toMatchObject({ stored: 0 });
       expect(await texts()).toEqual([second]);
+    });
+
+    test.each([
+      ['as it was', source],
+      ['with an edited request', chatGpt([...glaze, ['q9', null, 'Why?']], { id: 'source' })],
+    ])('without a mark brings back nothing that was forgotten of the first chat, %s', async (_name, now) => {
+      const { importing, stored, engram, texts } = newSpace();
+      await importing([source]);
+      await engram('forget', (await stored())[0].id);
+      await importing([later, now]);
+      expect(await texts()).toContain(second);
+      expect(await texts()).not.toContain(first);
+    });
+
+    test('is none if another chat only has the same ids and words, at another time', async () => {
+      const { importing } = newSpace();
+      const other = chatGpt([[...glaze[0], { create_time: secondsAt(-9) }], glaze[1]], { id: 'other' });
+      expect(await importing([later, other])).toMatchObject({ stored: 3 });
     });
 
     test('does not bring back a copy that was forgotten under its own id', async () => {

@@ -268,7 +268,9 @@ test.each(formats)(
         // A mark that a text has lost is a typing error.
         fc.pre(parseJson(String(bytes)) instanceof SyntaxError);
         const result = await read({ [file]: bytes }, file).catch((error) => error);
-        if (result instanceof Error) return void expect(result.message).toMatch(/binary data|UTF-8|UTF-32/);
+        if (result instanceof Error && file.endsWith('.jsonl'))
+          return void expect(result.message).toMatch(/binary data|UTF-8|UTF-32/);
+        if (result instanceof Error) throw result;
         const { stored, rows, failures, report } = result;
         expect(rows).toEqual([]);
         const isReported = failures.length > 0 || report.includes('unfinished last line');

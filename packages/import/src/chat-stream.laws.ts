@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { cases } from '../../../tools/testing/test-tier.js';
@@ -51,6 +52,25 @@ test('zeros anywhere are reported, and cost only the chats that they touch', () 
       expect(found.filter((each) => each.startsWith('{'))).toEqual(list.filter((chat) => bytes.includes(chat)));
       expect(found).toContain('not-json');
     }),
+    { numRuns: cases(500) },
+  ));
+
+test('bytes that are no UTF-8 are reported, and cost only the chat that they are in', () =>
+  fc.assert(
+    fc.asyncProperty(
+      chats,
+      pieceBytes,
+      fc.nat(),
+      fc.integer({ min: 0x80, max: 0xff }),
+      async (list, size, at, byte) => {
+        const bytes = Buffer.from(`[${list}]`);
+        bytes[at % bytes.length] = byte;
+        fc.pre(!isUtf8(bytes));
+        const found = await read(bytes, size);
+        expect(found.filter((each) => each.startsWith('{'))).toEqual(list.filter((chat) => bytes.includes(chat)));
+        expect(found.some((each) => !each.startsWith('{'))).toBe(true);
+      },
+    ),
     { numRuns: cases(500) },
   ));
 

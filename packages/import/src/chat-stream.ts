@@ -19,7 +19,7 @@ const gapCharactersMax = 256;
 /** White space, a fence of Markdown, the byte order mark of a joined file, and the end of a file of DOS. */
 const blank = /[ \t\r\n\x1a]+|```[a-z]*|\xef\xbb\xbf/g;
 /** Only at the start of the text. */
-const comment = /^\/\/[^\0\n]*\n/;
+const comment = /^(?:\xef\xbb\xbf)?\/\/[^\0\n]*\n/;
 
 /** Every byte of the source is in an object, in damage, or punctuation. At most `bytesMax` are held. */
 export async function* conversationsIn(source: AsyncIterable<Buffer>, bytesMax: number): AsyncGenerator<Found> {
@@ -111,7 +111,7 @@ async function parseObject(bytes: Bytes, bytesMax: number): Promise<Fields | Dam
   return cause;
 }
 
-/** Parses the object with which a text begins, and ignores what follows. */
+/** Parses the object with which a text begins, and ignores what follows. It fails at a byte that is no UTF-8. */
 class ObjectParser {
   object: Fields | undefined;
   /** That of the complete object, in bytes. */

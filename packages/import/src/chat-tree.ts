@@ -95,6 +95,15 @@ export function sourcesOf({ id: own, messages }: ChatTree): Map<unknown, string>
   return sources;
 }
 
+/** The ids of the answers that are older than their chat, and of the messages before them. Another chat had them first. */
+export function inheritedIn({ createdMs = 0, messages }: ChatTree): Set<unknown> {
+  const parents = new Map(messages.map(({ id, parent }) => [id, parent]));
+  const older = messages.filter(({ speaker, whenMs = Infinity }) => speaker === 'Assistant' && whenMs < createdMs);
+  const inherited = new Set(older.map(({ id }) => id));
+  for (const id of inherited) if (parents.has(id)) inherited.add(parents.get(id));
+  return inherited;
+}
+
 /** A message without a time has that of its parent. Of two with one time, the later one in the export wins. */
 function newestLeaf(messages: readonly ChatMessage[]): ChatMessage | undefined {
   const parents = new Set(messages.map(({ parent }) => parent));

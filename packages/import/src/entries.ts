@@ -108,6 +108,10 @@ export interface Exchange {
   readonly exportedBy?: 'ChatGPT' | 'Claude';
   /** Of a request that a branch has copied: its id in the chat that had it first, and the id of the answer's last message. */
   readonly copyOf?: { readonly id: string; readonly answer: unknown };
+  /** It is older than its chat, which does not name the chat that had it first. `request` is among the `ownRequests` of that. */
+  readonly unmarkedCopy?: { readonly request: string; readonly answer: unknown };
+  /** With the first exchange of an exported chat: a key for each request that is no copy, also in abandoned branches. */
+  readonly ownRequests?: readonly string[];
   /** The ids that release 0.3.0 gave its messages. */
   readonly earlierIds: readonly string[];
   /** Those of the messages that its text has. */

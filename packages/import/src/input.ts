@@ -1,7 +1,7 @@
 /** Opens a file, a folder or standard input, and picks its reader. */
 import { createReadStream } from 'node:fs';
 import { readdir, realpath, stat } from 'node:fs/promises';
-import { basename, dirname, resolve } from 'node:path';
+import { basename, dirname, extname, resolve } from 'node:path';
 import { marksOfPlace } from '@engram/agents/projects/place-marks';
 import { digest } from '@engram/common/digest';
 import type { Terminal } from '@engram/common/terminal';
@@ -11,7 +11,7 @@ import type { GivenLines, ImportForm, ReadOptions } from './options.js';
 import { chatExportName, isChatExport } from './chat-export-form.js';
 import { encodingOf } from './decoder.js';
 import type { Entry } from './entries.js';
-import { formOf, formOfRows } from './form.js';
+import { formOf, formOfRows, notesExtensions } from './form.js';
 import { foldersOf, originOfFile, type NotesTree } from './notes-tree.js';
 import { readJson } from './read-json.js';
 import type { ChatFolderOptions } from './read-chat-folder.js';
@@ -93,7 +93,9 @@ export async function openInput(
       yield piece;
     }
   }
-  const text = await openText(path ?? 'the input', counted(), encoding);
+  const isNamedNotes = notesExtensions.includes(extname(path ?? '').toLowerCase());
+  const mayBeChats = named === undefined ? textNames === undefined && !isNamedNotes : named === 'transcript';
+  const text = await openText(path ?? 'the input', counted(), encoding, mayBeChats ? isChatExport : undefined);
   const form = named ?? (textNames === undefined ? formOf(text) : formOfRows(text));
   const folder = found?.isFile() ? dirname(resolve(path!)) : undefined;
   const bytesTotal = found?.isFile() ? found.size : undefined;
@@ -114,7 +116,7 @@ export async function openInput(
     const given = found?.isFile() && { file: { path: resolve(path!), modifiedMs: found.mtime.getTime() } };
     const options = { home, keepsSecrets: keepSecrets, ...given };
     if (isChatExport(text)) {
-      if (found?.isFile()) await checkText(path!, createReadStream(path!), encoding);
+      if (found?.isFile() && !text.isRaw) await checkText(path!, createReadStream(path!), encoding);
       const { readChatExport } = await import('./read-chat-export.js');
       const marks = await marksOfPlace(cli, folder);
       return { ...read, trees: [], entries: readChatExport(text, { ...options, marks }) };

@@ -1,4 +1,5 @@
 /** The conversations in an export of ChatGPT or Claude, as exchanges. Holds one conversation in memory. */
+import { digest } from '@engram/common/digest';
 import { shorten } from '@engram/kernel/internal/core';
 import { originKeys } from '@engram/agents/origins';
 import { maskSecrets } from '@engram/agents/secrets';
@@ -6,7 +7,7 @@ import { placeMetadata } from '@engram/agents/projects/place-marks';
 import { ChatDocuments } from './chat-documents.js';
 import { toolCall, unknownContent } from './chat-remarks.js';
 import { conversationsIn, type Damage } from './chat-stream.js';
-import { lastSeenBranch, sourcesOf, type ChatMessage, type ChatTree } from './chat-tree.js';
+import { inheritedIn, lastSeenBranch, sourcesOf, type ChatMessage, type ChatTree } from './chat-tree.js';
 import { chatGptTreeOf } from './chatgpt-export.js';
 import { claudeTreeOf } from './claude-export.js';
 import { failure, isObject, isText, remark, type Entry, type Exchange, type Fields } from './entries.js';
@@ -41,7 +42,7 @@ export async function* readChatExport(text: Text, options: ChatExportOptions): A
 function reasonOf({ cause, start, end }: Damage): string {
   if (cause === 'cut-off') return cutOff;
   if (cause === 'too-long') return `is longer than ${documentBytesMax / 1_048_576} MiB`;
-  return `is not JSON, so bytes ${start + 1} to ${end} were left out, with any chats in them; download and unpack the export again`;
+  return `is damaged, so bytes ${start + 1} to ${end} were left out, with any chats in them; download and unpack the export again`;
 }
 
 /** The object is a conversation, or has the list of all. */
@@ -91,6 +92,10 @@ function* exchangesOf(
 ): Generator<Exchange> {
   const identity = [tree.product, tree.id ?? [tree.createdMs, turns[0] && fingerprintOf(firstOf(turns[0]))]];
   const sources = sourcesOf(tree);
+  const inherited = inheritedIn(tree);
+  const ownRequests = tree.messages.filter(
+    ({ id, speaker }) => speaker === 'User' && !sources.has(id) && !inherited.has(id),
+  );
   // Another answer to a request may be a shorter one, so the time tells which of two exports is the later one.
   const steps = tree.messages.reduce((latest, { whenMs = 0 }) => Math.max(latest, whenMs), tree.updatedMs ?? 0);
   const details = {
@@ -118,6 +123,9 @@ function* exchangesOf(
       ...(source !== undefined && {
         copyOf: { id: exchangeIdOf([tree.product, source], index, first.id), answer: turn.at(-1)!.id },
       }),
+      ...(source === undefined &&
+        inherited.has(first.id) && { unmarkedCopy: { request: keyOf(first), answer: turn.at(-1)!.id } }),
+      ...(isFirst && { ownRequests: ownRequests.map(keyOf) }),
       project: undefined,
       facts: [],
       mentions: [],
@@ -143,6 +151,11 @@ function turnsOf(branch: readonly ChatMessage[]): ChatMessage[][] {
 
 function firstOf(turn: readonly ChatMessage[]): ChatMessage {
   return turn.find(({ speaker }) => speaker !== undefined) ?? turn[0]!;
+}
+
+/** The same for a message and its copies. */
+function keyOf({ id, whenMs }: ChatMessage): string {
+  return digest([id, whenMs], 24);
 }
 
 /** Part of the ids in a chat that has no id itself, with the keys in this order. */

@@ -126,11 +126,11 @@ async function headOf(path: string, encoding: string | undefined): Promise<strin
 async function* readFile(path: string, shown: string, options: ChatFolderOptions): AsyncGenerator<Entry> {
   const stream = createReadStream(path, { highWaterMark: 262_144 });
   try {
-    const text = await openText('the file', stream, options.encoding);
+    const isExport = chatExportName.test(basename(path));
+    const text = await openText('the file', stream, options.encoding, () => isExport);
     const { size, mtime } = await stat(path);
     const given = { ...options, file: { path, modifiedMs: mtime.getTime() }, shown };
-    const isExport = chatExportName.test(basename(path));
-    if (isExport) await checkText('the file', createReadStream(path), options.encoding);
+    if (isExport && !text.isRaw) await checkText('the file', createReadStream(path), options.encoding);
     if (isExport) yield* readChatExport(text, { ...given, marks: await options.marksOf(dirname(path)) });
     // A session may begin with more bookkeeping than the head holds.
     else if (extname(path) === '.jsonl' || isPlainTranscript(text.head)) yield* readTranscript(text, given);

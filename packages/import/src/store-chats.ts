@@ -107,7 +107,8 @@ class ChatImport {
       if (entry.exportedBy !== undefined) await exportRows.note(entry.exportedBy);
       if (entry.isFirst && this.#copies.isFull) await this.#addCopies();
       if (entry.isFirst) this.#beginConversation();
-      if (entry.copyOf !== undefined) this.#copies.add(entry);
+      this.#copies.noteRequests(entry);
+      if (entry.copyOf !== undefined || entry.unmarkedCopy !== undefined) this.#copies.add(entry);
       else await this.#add(entry, () => this.#changeFor(entry));
     }
     await this.#addCopies();
@@ -180,6 +181,7 @@ class ChatImport {
 
   /** Release 0.8.0 stored a copy under the id that it has in its branch, so it may be stored or forgotten there too. */
   async #changeForCopy({ exchange, sourceIds, otherAnswerId }: Copy): Promise<Change> {
+    if (sourceIds.length === 0) return this.#changeFor(exchange);
     const { report, options } = this.#import;
     const { id, parts, place, steps } = exchange;
     const otherIds = [...sourceIds, otherAnswerId].filter((other) => other !== id);

@@ -10,6 +10,9 @@ export const documentBytesMax = 64 * 1_048_576;
 /** The form is judged from this much. */
 const headBytes = 262_144;
 
+/** Such a start is no damage, and its refusal names the flag. */
+const asciiInUtf16 = /^\0?(?:[\t-~]\0){8}/;
+
 export interface TextLine {
   /** Counts from 1. */
   readonly number: number;
@@ -29,24 +32,37 @@ export interface Text {
   lines(): AsyncIterable<TextLine>;
   /** Every line, blank ones too. @throws Unreadable above `documentBytesMax` */
   whole(): Promise<readonly TextLine[]>;
+  /** Whether `bytes` gives the source as it is, which may be no UTF-8 in places. */
+  readonly isRaw: boolean;
   /** Streams the text in UTF-8. */
   bytes(): AsyncIterable<Buffer>;
 }
 
 /**
  * @param named The standard name of the encoding. A byte order mark overrules it.
+ * @param readsDamage Whether the reader of a text with this start checks its UTF-8 itself, and goes on behind damage.
  * @throws Unreadable for binary data, and if the start of the text cannot be decoded
  */
-export async function openText(name: string, source: AsyncIterable<Buffer | string>, named = 'utf-8'): Promise<Text> {
+export async function openText(
+  name: string,
+  source: AsyncIterable<Buffer | string>,
+  named = 'utf-8',
+  readsDamage?: (start: Pick<Text, 'name' | 'head'>) => boolean,
+): Promise<Text> {
   const raw = await peek(source);
   const encoding = markedEncodingOf(raw.head) ?? named;
   refuseKnownBinary(name, raw.head);
-  if (!encoding.startsWith('utf-16')) refuseOtherBinary(name, raw.head);
-  const { head, all } = await peek(toUtf8(name, raw.all, encoding));
-  const bytes = head.includes(0x0d) && !head.subarray(0, -1).includes(0x0a) ? crAsLf(all) : all;
+  const isRaw =
+    encoding === 'utf-8' &&
+    readsDamage?.({ name, head: headOf(raw.head) }) === true &&
+    !asciiInUtf16.test(raw.head.toString('latin1', 0, 64));
+  if (!isRaw && !encoding.startsWith('utf-16')) refuseOtherBinary(name, raw.head);
+  const { head, all } = isRaw ? raw : await peek(toUtf8(name, raw.all, encoding));
+  const bytes = !isRaw && head.includes(0x0d) && !head.subarray(0, -1).includes(0x0a) ? crAsLf(all) : all;
   return {
     name,
-    head: head.toString('utf8').replace(/\r\n?/g, '\n'),
+    head: headOf(head),
+    isRaw,
     bytes: () => bytes,
     async *lines() {
       let hasEnded = false;
@@ -72,6 +88,10 @@ export async function openText(name: string, source: AsyncIterable<Buffer | stri
 export async function checkText(name: string, source: AsyncIterable<Buffer>, named?: string): Promise<void> {
   const text = await openText(name, source, named);
   for await (const _piece of text.bytes());
+}
+
+function headOf(start: Buffer): string {
+  return withoutMark(start.toString('utf8')).replace(/\r\n?/g, '\n');
 }
 
 async function peek(source: AsyncIterable<Buffer | string>): Promise<{ head: Buffer; all: AsyncIterable<Buffer> }> {
