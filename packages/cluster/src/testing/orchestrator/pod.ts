@@ -108,6 +108,8 @@ export class Pod<Machine extends SimulatedMachine> implements PodStatus {
   #start(nowMs: number): void {
     if (this.machine) this.machine.restart();
     else this.machine = this.#ports.launch(this.ordinal);
+    // In a young world, a new machine would boot a moment later, which looks like an exit.
+    if (!this.machine.isAlive) this.machine.restart();
     this.phase = 'running';
     this.#dueAtMs = nowMs + (this.#lifeMs ?? this.#ports.random.below(this.#ports.plan.probeEveryMs));
     this.#report('starts');
