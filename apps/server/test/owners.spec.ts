@@ -136,7 +136,7 @@ test.each(
 });
 
 test('a personal text replaces nothing that is shared, and a shared text does', async () => {
-  const { ada, bo, local } = newSpace();
+  const { ada, bo, admin, local } = newSpace();
   const [adas, bos] = [await ada.agent(), await bo.agent()];
   const { id } = await adas.remember(before);
   const everybodys = await local.mcp('remember', draft);
@@ -147,6 +147,9 @@ test('a personal text replaces nothing that is shared, and a shared text does', 
     () => bos.remember(`In every project, ${now}`, { supersedes: id }),
     () => adas.remember(before, { tags, supersedes: id }),
     () => bos.remember('Answer in Dutch', { tags, supersedes: everybodys.id }),
+    ...[id, everybodys.id].map(
+      (older) => () => admin.client.remember('Mine', { tags, metadata: { 'engram.supersedes': older } }),
+    ),
     () => bo.client.remember(now, { metadata: { 'engram.supersedes': own.id, engram_earlier_versions: [id] } }),
   ])
     await expect(attempt()).rejects.toThrow('is shared, so a personal memory cannot replace it');
@@ -154,6 +157,19 @@ test('a personal text replaces nothing that is shared, and a shared text does', 
   await bos.remember(now, { supersedes: id });
   await local.mcp('remember', { content: 'Answer in Welsh', supersedes: everybodys.id });
   expect([await ada.texts('salary'), await ada.texts('answer')]).toEqual([[now], ['Answer in Welsh']]);
+});
+
+test('an admin imports a personal correction of a shared memory from a release without owners @slow', async () => {
+  const from = newSpace();
+  const { id } = await from.local.mcp('remember', { content: before });
+  await from.local.mcp('remember', { content: now, tags: ['personal'], supersedes: id });
+  const lines = (await from.local.engram('export')).out.trim().split('\n');
+  const { admin } = newSpace();
+  for (const count of [lines.findIndex((line) => line.includes(before)) + 1, lines.length]) {
+    lab.write('chain.jsonl', lines.slice(0, count).join('\n'));
+    await admin.engram('import', join(lab.home, 'chain.jsonl'));
+  }
+  expect(await admin.texts('salary')).toEqual([now]);
 });
 
 test("a pin makes one's own words personal, and leaves other memories shared", async () => {

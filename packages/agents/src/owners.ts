@@ -129,6 +129,7 @@ export function mayChange(person: Person, memory: Ownable): boolean {
  *
  * @param replaced What it supersedes or overwrites, its predecessor first. The person may change each.
  * @param isKey Whether the cluster has a key with this id. An export of another cluster names others.
+ * @param isInBatch An admin imports the chains of releases without owners in batches, and they must arrive whole.
  * @returns undefined if it is meant to be personal, and would replace a shared memory
  */
 export function withOwnerOfNew<Draft extends Version>(
@@ -136,6 +137,7 @@ export function withOwnerOfNew<Draft extends Version>(
   draft: Draft,
   replaced: readonly Version[],
   isKey: (id: string) => boolean,
+  isInBatch: boolean,
 ): Draft | undefined {
   const claimed = ownerOf(draft);
   const isTrusted = mayChangeAll(person);
@@ -154,11 +156,10 @@ export function withOwnerOfNew<Draft extends Version>(
   if (shared.length === 0 || owner === undefined) return withOwner(draft, owner, kinds.personal);
   const staysShared = (older: Version): boolean =>
     isRecordFor(person, draft) ||
-    (isTrusted && kindOf(older) === kinds.personal) ||
+    (isTrusted && kindOf(older) === kinds.personal && (isInBatch || isOnlyPinned(draft))) ||
     (textKey(older.content) === textKey(draft.content) && (isOnlyPinned(draft) || isMeantPersonal(older)));
   if (personalOne === undefined && shared.every(staysShared)) return withOwner(draft, undefined);
-  // An admin imports the chains of releases without owners.
-  return isTrusted ? withOwner(draft, owner, kinds.personal) : undefined;
+  return isTrusted && isInBatch ? withOwner(draft, owner, kinds.personal) : undefined;
 }
 
 /** Whether more than a pin makes it personal. */

@@ -196,7 +196,7 @@ export class OwnedOperations implements MemoryOperations {
     for (const memory of replaced) this.#mustChange(memory, person);
     const pending = older === undefined && olderId !== undefined ? await inBatch?.(olderId) : undefined;
     const versions = pending !== undefined && owners.personOf(pending) ? [pending, ...replaced] : replaced;
-    const owned = owners.withOwnerOfNew(person, draft, versions, this.#isKey);
+    const owned = owners.withOwnerOfNew(person, draft, versions, this.#isKey, inBatch !== undefined);
     if (owned !== undefined) return owned;
     // Storing it again changes nothing.
     const stored = await this.#stored(draft.space, draft.id);
