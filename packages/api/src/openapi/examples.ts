@@ -1,6 +1,7 @@
 /**
  * What `/docs` fills in. A form that is filled in succeeds as it is, and destroys nothing. So filters stay empty, as do the id of
- * what must exist and the name of what would be deleted.
+ * what must exist, such as a backup, and the name of what would be deleted. If a default node lacks what an example needs, the
+ * description of its operation begins with that.
  */
 
 const draft = { content: 'Ada moved to Lisbon in May.', tags: ['people'] };
@@ -29,7 +30,7 @@ const examples: Readonly<Record<string, Example>> = {
   createKey: { body: { name: 'example', roles: ['reader'], spaces: ['default'], expires_in: '1h' } },
   rotateKey: { body: { overlap: '24h' } },
   createBackup: { body: { description: 'Before the upgrade' } },
-  restore: { body: { snapshot_id: '20261224T141500Z-4f2a1b' } },
+  restore: { body: {} },
   purge: { body: {} },
   mcp: { body: { jsonrpc: '2.0', id: 1, method: 'tools/list' } },
 };

@@ -46,7 +46,7 @@ function snapshotRoutes(server: HttpServer, context: RouteContext): void {
           tags,
           summary: 'Take a consistent backup of the cluster',
           description:
-            'Writes go on meanwhile. The backup is written to `backup.directory` of the node that is asked. One at a time.',
+            'Needs `backup.directory` on the node that is asked, and is written there. Writes go on meanwhile. One at a time.',
           body: ref(schemas.NewBackup),
           response: { 202: ref(schemas.Backup) },
         },
@@ -148,7 +148,7 @@ function restoreRoutes(server: HttpServer, context: RouteContext): void {
           tags,
           summary: 'Begin, continue or end the restore of a backup',
           description:
-            'Only into a cluster without data. `engram restore` does all of it: it checks the backup, begins, sends the parts in order, and ends.',
+            'Needs the id of a backup, and a cluster without data. `engram restore` does all of it: it checks the backup, begins, sends the parts in order, and ends.',
           body: ref(schemas.RestoreRequest),
           response: { 200: ref(schemas.Restore) },
         },

@@ -53,7 +53,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
         operationId: 'createKey',
         tags,
         summary: 'Create a key',
-        description: 'The answer has the whole key. Nobody can see it again.',
+        description: 'Needs `server.auth_mode` of `keys` or `optional`, and a key. Only this answer has the whole key.',
         body: ref(schemas.KeyRequest),
         response: { 201: ref(schemas.NewKey) },
       },

@@ -405,7 +405,7 @@ function replicationOperations(server: HttpServer, context: RouteContext): void 
           operationId: `set${operationId[0]!.toUpperCase()}${operationId.slice(1)}`,
           tags,
           summary: 'Change the replication settings',
-          description: `Replicas are added or removed to match the factor, without downtime. ${anyNode}`,
+          description: `Needs a cluster. Replicas are added or removed to match the factor, without downtime. ${anyNode}`,
           body: ref(schemas.ReplicationConfigPatch),
           response: { 200: ref(schemas.ReplicationConfig) },
         },

@@ -38,7 +38,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
           tags,
           summary: 'Turn minority mode on or off',
           description:
-            'For this node only, over restarts, also while it is cut off. It hands over what it leads, and leads nothing and accepts no provisional writes until the mode is turned off. Reads go on.',
+            'Needs a cluster. For this node only, over restarts, also while it is cut off. It hands over what it leads, and leads nothing and accepts no provisional writes until the mode is turned off. Reads go on.',
           body: ref(schemas.MinorityMode),
           response: { 200: ref(schemas.PartitionSplit) },
         },
