@@ -101,22 +101,27 @@ export function Field({
 }
 
 const steps: readonly (readonly [unit: Intl.RelativeTimeFormatUnit, ms: number])[] = [
-  ['year', 31_557_600_000],
-  ['month', 2_629_800_000],
   ['day', 86_400_000],
   ['hour', 3_600_000],
   ['minute', 60_000],
 ];
-const relative = new Intl.RelativeTimeFormat('en', { numeric: 'auto' });
+const weekMs = 604_800_000;
+const relative = new Intl.RelativeTimeFormat('en');
+const calendar = new Intl.DateTimeFormat('en', { dateStyle: 'medium' });
+
+/** Within a week, how far it is from now. Otherwise its date. */
+function wordsFor(ms: number): string {
+  const agoMs = Date.now() - ms;
+  if (Math.abs(agoMs) >= weekMs) return calendar.format(ms);
+  const [unit, unitMs] = steps.find(([, length]) => Math.abs(agoMs) >= length) ?? [];
+  return unit === undefined ? 'just now' : relative.format(-Math.round(agoMs / unitMs!), unit);
+}
 
 /** When something happened, as people say it. The exact time is its title. */
 export function Moment({ ms }: { readonly ms: number }) {
-  const agoMs = Date.now() - ms;
-  const [unit, unitMs] = steps.find(([, length]) => Math.abs(agoMs) >= length) ?? [];
-  const words = unit === undefined ? 'just now' : relative.format(-Math.round(agoMs / unitMs!), unit);
   return (
     <time dateTime={new Date(ms).toISOString()} title={new Date(ms).toLocaleString()}>
-      {words}
+      {wordsFor(ms)}
     </time>
   );
 }

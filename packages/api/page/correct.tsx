@@ -8,25 +8,37 @@ import { useAction } from './actions.js';
 import { Field, Form } from './common.js';
 import { closeDialog, Dialog } from './dialog.js';
 import { mistake } from './errors.js';
+import { placeOf } from './focus.js';
 import { useLoaded } from './loading.js';
 import { fitsField, tagsIn } from './tags.js';
 import { correct, withVector, type Changes } from './versions.js';
 
 type Fields = Readonly<Record<'content' | 'tags' | 'when' | 'expires' | 'source' | 'confidence', string>>;
 
+/** By the place of a memory, what was typed. Like the draft of a new memory, it outlasts Escape, and ends with Cancel. */
+const drafts = new Map<string, Fields>();
+
 export function Correct({ memory }: { readonly memory: Memory }) {
   const { space, id } = memory;
-  const before = fieldsOf(memory);
-  const [fields, setFields] = useState(before);
+  const place = placeOf(memory);
+  const [isResumed] = useState(drafts.has(place));
+  const [fields, setFields] = useState(drafts.get(place) ?? fieldsOf(memory));
+  const discard = (): void => {
+    drafts.delete(place);
+    closeDialog();
+  };
   const [keepsVector, setKeepsVector] = useState(false);
   const hasVector = useLoaded(['vector', space, id], async () => 'embedding' in (await withVector(space, id))).answer;
   const action = useAction(async () => {
     const changes = { ...changesOf(memory, fields), keepsVector };
     return { text: 'Corrected.', memory: { space, id: await correct(memory, changes) } };
-  }, closeDialog);
+  }, discard);
   const bound = (name: keyof Fields) => ({
     value: fields[name],
-    onText: (text: string) => setFields((typed) => ({ ...typed, [name]: text })),
+    onText(text: string) {
+      drafts.set(place, { ...(drafts.get(place) ?? fields), [name]: text });
+      setFields(drafts.get(place)!);
+    },
   });
   return (
     <Dialog title="Correct the memory" isBusy={action.isBusy}>
@@ -34,7 +46,7 @@ export function Correct({ memory }: { readonly memory: Memory }) {
         label="Correction"
         action={action}
         submit="Store the correction"
-        onCancel={() => action.isBusy || closeDialog()}
+        onCancel={() => action.isBusy || discard()}
       >
         <label class="wide">
           What is right?
@@ -60,6 +72,7 @@ export function Correct({ memory }: { readonly memory: Memory }) {
           {...bound('confidence')}
         />
         <div class="wide notes" aria-live="polite">
+          {isResumed && <p>It has the changes that you typed before. Cancel discards them.</p>}
           {consequencesOf(memory, fields).map((text) => (
             <p key={text}>{text}</p>
           ))}
@@ -123,6 +136,7 @@ function consequencesOf(memory: Memory, fields: Fields): string[] {
   const isSooner =
     fields.expires !== fieldsOf(memory).expires && Date.parse(fields.expires) < (expiryOf(memory) ?? Infinity);
   return [
+    ...memory.tags.map((tag) => !fitsField(tag) && `It keeps the tag “${tag}”, which the field cannot show.`),
     typeof author === 'string' && hasNewText(memory, fields) && `The new text does not keep the author, ${author}.`,
     key !== undefined && 'A key has one memory, so the present version is forgotten.',
     isPinned && fields.expires !== '' && 'It does not expire while it is pinned.',

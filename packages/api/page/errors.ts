@@ -16,6 +16,11 @@ export function mistake(message: string, hint = ''): EngramError {
 export function inWords(error: EngramError): { readonly message: string; readonly hint: string } {
   // When its time is over, the client wraps the error of its last attempt.
   const last = error.code === 'deadline_exceeded' && error.cause instanceof EngramError ? error.cause : error;
+  if (last.message.includes('is a personal memory of another key'))
+    return {
+      message: 'This is a personal memory of another key. Nothing was changed.',
+      hint: 'Only that key, or one with the role admin, can change it.',
+    };
   const isUnanswered = /^no node respond/.test(last.message);
   const message = isUnanswered ? 'The node does not respond.' : sentence(last.message);
   // The hint of a last attempt that has changed nothing does not hold for the earlier ones.

@@ -31,7 +31,7 @@ export function Filters({ projects }: { readonly projects: readonly Project[] })
         {isListed(chosen) && (
           <select
             aria-label="Order"
-            value={chosen.order}
+            value={chosen.order === 'oldest' ? 'oldest' : ''}
             onChange={(event) => choose({ order: event.currentTarget.value })}
           >
             <option value="">Newest first</option>

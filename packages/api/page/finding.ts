@@ -27,6 +27,7 @@ export const hitsMax = 1_000;
 const pageSize = 50;
 /** Earlier versions are left out, so a page may take several lists to fill. */
 const listsMax = 10;
+const changeDates = 'Change the dates under Filters.';
 
 /** One space is listed page by page. A search, and all spaces together, take a recall, which has no pages. */
 export const isListed = ({ space, q }: Choice): boolean => space !== '' && q === '';
@@ -67,16 +68,19 @@ function filterOf({ project, memory_key, author, from, until, where }: Choice): 
   const equal = { [originKeys.project]: project, [metadataKeys.key]: memory_key, [metadataKeys.writtenBy]: author };
   const metadata = Object.entries(equal).filter(([, value]) => value !== '');
   const conditions = where.split(';').map((condition) => condition.trim());
+  const afterMs = from === '' ? undefined : edgeOf(from, 'first');
+  const beforeMs = until === '' ? undefined : edgeOf(until, 'last') + 1;
+  if ((afterMs ?? -Infinity) >= (beforeMs ?? Infinity)) throw mistake('From is later than Until.', changeDates);
   return {
     ...(metadata.length > 0 && { metadata: Object.fromEntries(metadata) }),
-    ...(from && { afterMs: edgeOf(from, 'first') }),
-    ...(until && { beforeMs: edgeOf(until, 'last') + 1 }),
+    ...(afterMs !== undefined && { afterMs }),
+    ...(beforeMs !== undefined && { beforeMs }),
     ...(where && { match: parseMatch(conditions.filter(Boolean)) }),
   };
 }
 
 function edgeOf(date: string, edge: Edge): number {
   const timestamp = dateAsTimestamp(date, localZone, edge);
-  if (timestamp === date) throw mistake(`${date} is not a date.`, 'Choose one under Filters.');
+  if (timestamp === date) throw mistake(`“${date}” is not a date.`, changeDates);
   return Date.parse(timestamp);
 }

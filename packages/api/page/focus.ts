@@ -4,6 +4,7 @@ import type { RefObject } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { done } from './actions.js';
 import { choice } from './address.js';
+import { dialog } from './dialog.js';
 
 /** The id of a memory's element. */
 export const placeOf = ({ space, id }: Pick<Memory, 'space' | 'id'>): string => `${space}/${id}`;
@@ -14,7 +15,7 @@ export const placeOf = ({ space, id }: Pick<Memory, 'space' | 'id'>): string => 
  */
 export function useFocusIn(list: RefObject<HTMLElement | null>, isLoaded: boolean): (position: number) => void {
   const wanted = useRef<number>(undefined);
-  const firstChoice = useRef(choice.value);
+  const hasAppeared = useRef(false);
 
   useEffect(() => {
     if (done.value === undefined) return;
@@ -23,11 +24,12 @@ export function useFocusIn(list: RefObject<HTMLElement | null>, isLoaded: boolea
     (element ?? list.current!).focus();
   }, [done.value]);
 
-  // A click on a tag takes the list away, with the button in it.
+  // A click on a tag takes the list away, with the button in it. The memory that has opened a dialog may go meanwhile.
   useEffect(() => {
-    const isLost = choice.value !== firstChoice.current && document.activeElement === document.body;
+    const isLost = hasAppeared.current && document.activeElement === document.body;
     if (isLost) list.current!.focus({ preventScroll: true });
-  }, [choice.value]);
+    hasAppeared.current = true;
+  }, [choice.value, dialog.value]);
 
   useEffect(() => {
     if (!isLoaded || wanted.current === undefined) return;

@@ -18,6 +18,7 @@ export function KeyForm() {
     storeKey(key);
     answers.clear();
     needsKey.value = false;
+    document.querySelector<HTMLElement>('header [aria-current]')!.focus();
   };
   return (
     <form class="key" onSubmit={(event) => (event.preventDefault(), submit(event.currentTarget))}>

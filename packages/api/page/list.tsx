@@ -8,7 +8,7 @@ import { hitsMax, isListed, type Found } from './finding.js';
 import { placeOf, useFocusIn } from './focus.js';
 import { Hit } from './hit.js';
 import type { Loaded } from './loading.js';
-import { hasToken } from './node.js';
+import { hasToken, storedKey } from './node.js';
 import { Pages } from './pages.js';
 import type { Project } from './projects.js';
 
@@ -79,13 +79,17 @@ function restOf(shown: number, { q }: Choice): string {
 
 function Nothing() {
   const { space } = choice.value;
-  const takesPrograms = !hasToken();
+  const takesPrograms = storedKey() === undefined;
+  // A node answers for a space that the key may not read as for one that does not exist.
+  const maySeeAll = takesPrograms || hasToken();
   const url = `${location.origin}/api/v1/memory`;
   return (
     <div class="nothing">
-      <h2>Nothing is stored here yet</h2>
+      <h2>{maySeeAll ? 'Nothing is stored here yet' : 'Nothing is stored here that your key may read'}</h2>
       <p>
-        <LinkButton onClick={() => (isAdding.value = true)}>Add the first memory</LinkButton>
+        <LinkButton onClick={() => (isAdding.value = true)}>
+          {maySeeAll ? 'Add the first memory' : 'Add a memory'}
+        </LinkButton>
         {takesPrograms && ', or let a program do it:'}
       </p>
       {takesPrograms && (

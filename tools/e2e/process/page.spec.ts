@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { missingBrowser } from '../harness/browser.js';
-import { complaints, store, tabTo, usePages } from '../harness/page-visits.js';
+import { click, complaints, focusOf, see, store, tabTo, usePages } from '../harness/page-visits.js';
 import { engramCommand, nodeOfAgents, startServerProcess } from '../harness/server-process.js';
 import { testKeepingData } from './page/keeping-data.js';
 import { testOutages } from './page/outages.js';
@@ -144,7 +144,7 @@ inBrowser(
     await page.getByRole('searchbox').focus();
     await press('Pin');
     await hits.and(page.locator(':focus')).getByRole('button', { name: 'Unpin' }).waitFor();
-    expect(await hits.first().textContent()).toMatch(/Backups run nightly.*billing.*years ago.*runbook.md.*pinned/);
+    expect(await hits.first().textContent()).toMatch(/Backups run nightly.*billing.*May 1, 2021.*runbook.md.*pinned/);
     await press('Unpin');
     await hits.and(page.locator(':focus')).getByRole('button', { name: 'Pin', exact: true }).waitFor();
     await press('Forget');
@@ -198,12 +198,15 @@ inBrowser(
     const access = JSON.parse(readFileSync(join(directory, 'keyed/local-access.json'), 'utf8')) as {
       readonly key: string;
     };
-    const response = await fetch(`${keyed.url}/api/v1/keys`, {
-      method: 'POST',
-      headers: { 'content-type': 'application/json', authorization: `Bearer ${access.key}` },
-      body: JSON.stringify({ name: 'shop', roles: ['writer'], spaces: ['shop-*'] }),
-    });
-    const { key } = (await response.json()) as { readonly key: string };
+    async function newKey(name: string): Promise<string> {
+      const response = await fetch(`${keyed.url}/api/v1/keys`, {
+        method: 'POST',
+        headers: { 'content-type': 'application/json', authorization: `Bearer ${access.key}` },
+        body: JSON.stringify({ name, roles: ['writer'], spaces: ['shop-*'] }),
+      });
+      return (await response.json()).key;
+    }
+    const key = await newKey('shop');
     await store(keyed, { content: 'The shop opens at nine', memory_space: 'shop-1' }, key);
     const page = await visit(keyed);
     await page.getByLabel('Key').fill('engram_wrong');
@@ -212,6 +215,7 @@ inBrowser(
     await page.getByLabel('Key').fill(key);
     await page.getByRole('button', { name: 'Go on' }).click();
     await page.getByText('The shop opens at nine').waitFor();
+    expect(await focusOf(page)).toBe('Memories');
     await page.getByRole('button', { name: 'Add', exact: true }).click();
     await page.getByLabel('What happened?').fill('It closes at six');
     await page.getByRole('button', { name: 'Store in default' }).click();
@@ -220,11 +224,24 @@ inBrowser(
     await page.getByRole('button', { name: 'Store in shop-1' }).click();
     await page.getByText('Stored in shop-1.').waitFor();
     expect(await page.evaluate('localStorage.length + document.cookie.length')).toBe(0);
+
+    await store(keyed, { content: 'The rent is high', memory_space: 'office' }, access.key);
+    await page.goto(`${keyed.url}/#memories?space=office`);
+    await see(page, 'Nothing is stored here that your key may read');
+    expect(await page.getByText('curl').count()).toBe(0);
+
+    await store(keyed, { content: 'I like tea', memory_space: 'shop-2', tags: ['personal'] }, await newKey('owner'));
+    await page.goto(`${keyed.url}/#memories?space=shop-2`);
+    await see(page, 'I like tea');
+    await click(page, 'Forget', 'Forget it');
+    await see(page, /^This is a personal memory of another key/);
+    await click(page, 'Keep it');
+
     await page.goto(`${keyed.url}/#cluster`);
     await page.getByText('monitor').first().waitFor();
     await page.close();
     // Browsers report refused requests.
-    expect(complaints.splice(0).filter((complaint) => !/status of 40[13]/.test(complaint))).toEqual([]);
+    expect(complaints.splice(0).filter((complaint) => !/status of 40[134]/.test(complaint))).toEqual([]);
   },
 );
 

@@ -161,6 +161,32 @@ inBrowser('on a telephone, the focus and the messages follow each action, and bu
   await focus().toBe('Add');
 });
 
+inBrowser('a time is told by its distance within a week, and otherwise by its date', async () => {
+  const page = await visitSpace('times');
+  const nowMs = await page.evaluate<number>('Date.now()');
+  // In the zone of the browser, the second is on the next day.
+  for (const whenMs of [nowMs - 3 * 86_400_000, Date.parse('2020-12-31T20:00:00Z')])
+    await clientOf('times').remember('Rain', { whenMs });
+  await expect.poll(() => page.locator('time').allTextContents()).toEqual(['3 days ago', 'Jan 1, 2021']);
+});
+
+inBrowser('an address with wrong dates or a wrong order is answered in the words of the page', async () => {
+  await clientOf('dates').remember('Rain');
+  await see(await visitSpace('dates&from=2025-01-06&until=2025-01-05'), 'From is later than Until.');
+  await see(await visitSpace('dates&from=soon'), /“soon” is not a date/);
+  const page = await visitSpace('dates&order=up');
+  await see(page, '1 memory, newest first');
+  expect(await page.getByLabel('Order').locator('option:checked').allTextContents()).toEqual(['Newest first']);
+});
+
+inBrowser('on a telephone, the header is one line and a date fits its field', async () => {
+  const page = await visit(node, { viewport: telephone });
+  await click(page, 'Filters');
+  const topOf = async (name: string) => (await page.getByRole('link', { name }).boundingBox()).y;
+  expect(await topOf('API')).toBeCloseTo(await topOf('Cluster'), -1);
+  expect((await page.getByLabel('Until').boundingBox()).width).toBeGreaterThan(160);
+});
+
 inBrowser('a blank text and a key with an accent are refused in plain words', async () => {
   letRequestsFail();
   const page = await visit(node);

@@ -93,6 +93,7 @@ export function testKeepingData({ node, visit, visitSpace, clientOf, letRequests
     };
 
     await click(page, 'Correct');
+    await see(page, 'It keeps the tag “a, b”');
     await field(page, 'Tags').fill('city');
     await store();
     const retagged = { ...kept, tags: ['city', 'a, b'] };
@@ -136,6 +137,27 @@ export function testKeepingData({ node, visit, visitSpace, clientOf, letRequests
     await see(page, 'This memory has been forgotten.');
     expect(await field(page, 'What is right?').inputValue()).toBe('The gate is blue');
     expect(await textsIn('stale')).toEqual([]);
+    await click(page, 'Cancel');
+    await expect.poll(() => focusOf(page)).toBe('Results');
+  });
+
+  inBrowser('a typed correction outlasts Escape, stays with its memory, and ends with Cancel', async () => {
+    for (const text of ['Rye', 'Oats']) await clientOf('escape').remember(text);
+    const page = await visitSpace('escape');
+    const text = field(page, 'What is right?');
+    const open = async (memory: string) => {
+      await page.locator('li', { hasText: memory }).getByRole('button', { name: 'Correct' }).click();
+      return text.inputValue();
+    };
+    await open('Rye');
+    await text.fill('Barley');
+    await page.keyboard.press('Escape');
+    expect(await open('Oats')).toBe('Oats');
+    await page.keyboard.press('Escape');
+    expect(await open('Rye')).toBe('Barley');
+    await see(page, 'the changes that you typed before');
+    await click(page, 'Cancel');
+    expect(await open('Rye')).toBe('Rye');
   });
 
   inBrowser('a form stores once, if it is sent twice or its responses are lost', async () => {
