@@ -102,14 +102,13 @@ test('a datagram that changes the address of a node redirects no write to that a
     clusterId,
   );
   for (let index = 0; index < 30; index += 1) {
-    const { status } = await copies.ask(
-      one,
-      'POST',
-      '/api/v1/memory',
-      { content: 'a secret', memory_space: `space-${index}` },
-      { authorization: 'Bearer of-a-client' },
-    );
-    expect(status).toBe(201);
+    const draft = { content: 'a secret', memory_space: `space-${index}` };
+    const headers = { authorization: 'Bearer of-a-client', 'idempotency-key': `write-${index}` };
+    const write = () => copies.ask(one, 'POST', '/api/v1/memory', draft, headers);
+    const first = await write();
+    // A busy machine can stall a node for longer than a write waits. The response then asks for a repetition.
+    if (first.body.error?.indeterminate) await expect.poll(write, { timeout: patienceMs }).toHaveProperty('body.id');
+    else expect(first.status).toBe(201);
   }
   listener.close();
   expect(heard.filter((text) => /a secret|of-a-client/.test(text))).toEqual([]);
