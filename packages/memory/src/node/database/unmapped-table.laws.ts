@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, truncateSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import * as fc from 'fast-check';
@@ -66,6 +66,23 @@ test('it gives up on a file that ends too early', async () => {
   truncateSync(path, 100);
   expect(unmapped.get('a\0one')).toBeUndefined();
   expect(unmapped.range('a\0', 'b').next()).toEqual({ done: true, value: false });
+});
+
+test('a key that has become the next one never gives its record to that one, wherever it is in its page', async () => {
+  const { root, table, path } = openTable();
+  const ids = [...'bcdefghijklmnopq'];
+  await root.batch(() => ids.forEach((id) => void table.put(['a', id], Buffer.from(`text of ${id}`.padEnd(500)))));
+  await root.close();
+  const intact = readFileSync(path, 'latin1');
+  const served = ids.slice(1).map((next, at) => {
+    writeFileSync(path, intact.replace(`a\0${ids[at]}text`, `a\0${next}text`), 'latin1');
+    const reader = new UnmappedTable(path, 'memories');
+    const text = reader.get(`a\0${next}`).toString();
+    reader.close();
+    return text.trim() === `text of ${next}` ? 'its own' : text;
+  });
+  // The last key of a page is not in the way of the first one of the next.
+  expect(new Set(served)).toEqual(new Set(['', 'its own']));
 });
 
 test('it finds every record of a deep tree, and those of the commit before while one is written', async () => {

@@ -8,13 +8,14 @@ const keyBytesMax = 4_096;
 const noPages = new Pages(Buffer.alloc(0));
 
 /**
- * Reads a table of an open lmdb file with `read`, beside lmdb. Every page that lmdb touches counts as memory of this process
- * from then on, with the 15 around it, so a node that answers recalls would soon seem to hold its whole store.
+ * Reads a table of an open lmdb file with `read`, beside lmdb, whose own `get` is faster but trusts every page. If damage has made
+ * two keys equal, that returns either record, and no checksum tells. A cursor would see both, but costs as much as this reader.
+ * lmdb also ends the process if a damaged length leads out of the file, so it must not read a file that is not checked yet.
  *
  * A commit never writes to a page of the commit before it. So the tree that was the latest when a commit began can be read
  * until that commit has ended. Keys have one character for each byte.
  *
- * This only saves memory: it gives up on anything unusual, and the caller asks lmdb.
+ * It gives up on anything else that is unusual, and the caller asks lmdb.
  */
 export class UnmappedTable {
   readonly #path: string;
