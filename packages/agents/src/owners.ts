@@ -6,6 +6,7 @@
  */
 // The page bundles this file.
 import type { EngramClientOptions } from '@engram/client';
+import { withHeader } from './client-headers.js';
 import { originKeys, personal } from './origins.js';
 import { isPersonal, projectIdOf, textKey, type Copy } from './repeats/copies.js';
 import { isMarked } from './repeats/marks.js';
@@ -16,11 +17,8 @@ export const ownersHeader = 'x-engram-owners';
 /** `own`: an agent calls, for which other people's personal memories do not exist. `shown`: all memories, each with its recorded owner. */
 export type OwnersView = 'own' | 'shown';
 
-type Fetch = NonNullable<EngramClientOptions['fetch']>;
-
-/** For an `EngramClient`. */
-export function withView(view: OwnersView, send: Fetch = (url, init) => fetch(url, init)): Fetch {
-  return (url, init) => send(url, { ...init, headers: { ...(init.headers as object), [ownersHeader]: view } });
+export function withView(view: OwnersView, options: EngramClientOptions): EngramClientOptions {
+  return withHeader(options, ownersHeader, view);
 }
 
 export interface Person {

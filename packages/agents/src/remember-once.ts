@@ -1,4 +1,5 @@
 import { EngramClient, type EngramClientOptions } from '@engram/client';
+import { withHeader } from './client-headers.js';
 
 type Details = NonNullable<Parameters<EngramClient['remember']>[1]>;
 
@@ -9,14 +10,9 @@ export type RememberOnce = (
 
 /** `remember` with an idempotency key. A client batches its calls, so one with a key gets a client of its own. */
 export function rememberOnce(client: EngramClient, options: EngramClientOptions): RememberOnce {
-  const { fetch: send = (url, init) => fetch(url, init) } = options;
   return (content, { idempotencyKey, ...details } = {}) => {
     if (idempotencyKey === undefined) return client.remember(content, details);
-    const own = new EngramClient({
-      ...options,
-      fetch: (url, init) =>
-        send(url, { ...init, headers: { ...(init.headers as object), 'idempotency-key': idempotencyKey } }),
-    });
+    const own = new EngramClient(withHeader(options, 'idempotency-key', idempotencyKey));
     return own.remember(content, details);
   };
 }

@@ -44,7 +44,7 @@ function newClient(): EngramClient {
 }
 
 function clientOptions(): EngramClientOptions {
-  return { url: location.origin, key: storedKey(), fetch: withView('shown') };
+  return withView('shown', { url: location.origin, key: storedKey() });
 }
 
 export const remember: RememberOnce = (content, details) => rememberOnce(memory, clientOptions())(content, details);

@@ -75,6 +75,9 @@ export interface EngramClientOptions {
   readonly fetch?: Fetch;
 }
 
+/** The key of an option that only Engram's own programs give: headers for each request. A `fetch` that adds them would cost `node:http`. */
+const ownHeaders = Symbol.for('engram.client.headers');
+
 const optionNames = ['url', 'key', 'space', 'timeoutMs', 'consistency', 'discover', 'fetch'] as const;
 const readNames = ['space', 'timeoutMs', 'signal'] as const;
 const writeNames = [...readNames, 'ack'] as const;
@@ -124,7 +127,11 @@ export class EngramClient {
     // Browsers refuse a `fetch` that is called as a method of something else.
     const fetch: Fetch = given.fetch ?? ((to, init) => globalThis.fetch(to, init));
     const transport = given.fetch === undefined && isNode() ? overNodeHttp : overFetch(fetch);
-    this.#requests = new Requests({ urls, discover, key, consistency, timeoutMs, transport, fetch });
+    const headers = {
+      ...(key !== undefined && { authorization: `Bearer ${key}` }),
+      ...(given as { readonly [ownHeaders]?: Record<string, string> })[ownHeaders],
+    };
+    this.#requests = new Requests({ urls, discover, headers, consistency, timeoutMs, transport, fetch });
     this.#stores = new Stores(this.#requests, timeoutMs, given.timeoutMs === undefined);
   }
 

@@ -61,7 +61,8 @@ export interface RequestsOptions {
   readonly urls: readonly string[];
   /** Whether requests may go to the addresses that nodes advertise. */
   readonly discover: boolean;
-  readonly key: string | undefined;
+  /** Of each call. They have the key, so the check of a discovered address goes without them. */
+  readonly headers: Readonly<Record<string, string>>;
   readonly consistency?: string | undefined;
   readonly timeoutMs: number;
   readonly transport: Transport;
@@ -213,7 +214,7 @@ export class Requests {
     const { urls, fetch } = this.#options;
     const url = urls[this.#latest]!;
     this.#latest = (this.#latest + 1) % urls.length;
-    const headers = { ...this.#headers(), ...(lastEventId !== undefined && { 'last-event-id': lastEventId }) };
+    const headers = { ...this.#options.headers, ...(lastEventId !== undefined && { 'last-event-id': lastEventId }) };
     const response = await fetch(url + path, { headers, signal, redirect: 'manual' }).catch((cause: unknown) => {
       // With several URLs, a refused certificate is left to the next attempt.
       throw urls.length > 1 || cause instanceof EngramError ? cause : noAnswer(url, cause);
@@ -239,11 +240,6 @@ export class Requests {
     return undefined;
   }
 
-  #headers(): Record<string, string> {
-    const { key } = this.#options;
-    return key === undefined ? {} : { authorization: `Bearer ${key}` };
-  }
-
   /** @param ms The time limit of this attempt; 0 for none. */
   async #fetch(url: string, call: Call, ended: AbortSignal, ms: number): Promise<Answer> {
     const { transport, consistency } = this.#options;
@@ -256,7 +252,7 @@ export class Requests {
       headers: {
         accept: `application/json${call.marksItems ? '' : '; partial=header'}`,
         ...(body !== undefined && { 'content-type': 'application/json' }),
-        ...this.#headers(),
+        ...this.#options.headers,
         ...(consistency !== undefined && { 'x-engram-consistency': consistency }),
         ...(call.idempotencyKey && { 'idempotency-key': call.idempotencyKey }),
         // The node refuses the retry if the space was deleted meanwhile.

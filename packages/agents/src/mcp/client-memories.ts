@@ -5,7 +5,7 @@ import type { ToolMemories } from './tool-call.js';
 
 /** The memories of a node in another process, as the tools of agents call them. */
 export function clientMemories(given: EngramClientOptions): ToolMemories {
-  const options = { discover: given.fetch === undefined, ...given, fetch: withView('own', given.fetch) };
+  const options = withView('own', given);
   const client = new EngramClient(options);
   return {
     remember: rememberOnce(client, options),
