@@ -1,6 +1,6 @@
 /** The tools with which agents use the memories of a node, by the Model Context Protocol. */
 import { shorten } from '@engram/kernel/internal/core';
-import { McpServer } from '@modelcontextprotocol/server';
+import { McpServer, type CallToolResult, type RequestId } from '@modelcontextprotocol/server';
 import { version } from '@engram/common/version';
 import { utc, type Zone } from '@engram/common/zones';
 import { ClientContexts, type FindProject } from './client-context.js';
@@ -33,17 +33,28 @@ export interface Caller {
 /** Only an upgrade changes the tools. Shared caches must not answer for a node that asks for a key. */
 const fixed = { ttlMs: 3_600_000, cacheScope: 'private' } as const;
 
+/** What may differ between the calls of one server. */
+export interface Access extends Pick<Caller, 'author' | 'lockedSpace' | 'keepsSecrets'> {
+  readonly memories: ToolMemories;
+}
+
+/** Runs the work of a request with the access of its caller. */
+export type AsCaller = (work: (access: Access) => Promise<CallToolResult>) => Promise<CallToolResult>;
+
+/** Makes the server for one connection or one request. */
+export function memoryTools(memories: ToolMemories, caller: Caller = {}): McpServer {
+  const access = { ...caller, memories };
+  return toolServer(() => (work) => work(access), caller);
+}
+
 /**
- * Makes the server for one connection or one request.
- *
  * Texts of memories are only returned as data, and the descriptions say so: whoever may write could otherwise give
  * instructions to every reader.
+ *
+ * @param connection Its `lockedSpace` only changes how the tools are described.
  */
-export function memoryTools(
-  all: ToolMemories,
-  { author, project: findProject, lockedSpace, keepsSecrets = false, zone = utc, warn }: Caller = {},
-): McpServer {
-  const allowed = (memories: ToolMemories) => (lockedSpace === undefined ? memories : lockedTo(lockedSpace, memories));
+export function toolServer(callerOf: (request: RequestId) => AsCaller, connection: Caller = {}): McpServer {
+  const { project: findProject, zone = utc, warn } = connection;
   const server = new McpServer(
     { name: 'engram', title: 'Engram', version },
     {
@@ -57,24 +68,29 @@ export function memoryTools(
   const lost = new LostTexts(warn);
   const toolbox: Toolbox = {
     server,
-    isLocked: lockedSpace !== undefined,
+    isLocked: connection.lockedSpace !== undefined,
     async run(context, given, work, stores) {
       const client = await clients.of(context, stores === undefined ? undefined : () => lost.add(stores));
       if ('resultType' in client) return client;
       const { project, lacksRoots } = client;
-      const name = author ?? client.name;
-      const reach = new Reach(all, project, given.project);
-      return answered(() =>
-        work({
-          // The opt-outs of other spaces hold also for a connection that is locked to one.
-          memories: allowed(reach),
-          reach,
-          unfiltered: allowed(all),
-          reader: { project, seesSecrets: keepsSecrets, zone },
-          writer: name && shorten(name, sourceMax),
-          lacksRoots,
-        }).then((result) => lost.toldIn(result, stores)),
-      );
+      const asCaller = callerOf(context.mcpReq.id);
+      return asCaller(({ memories: all, author, lockedSpace, keepsSecrets = false }) => {
+        const allowed = (memories: ToolMemories) =>
+          lockedSpace === undefined ? memories : lockedTo(lockedSpace, memories);
+        const name = author ?? client.name;
+        const reach = new Reach(all, project, given.project);
+        return answered(() =>
+          work({
+            // The opt-outs of other spaces hold also for a connection that is locked to one.
+            memories: allowed(reach),
+            reach,
+            unfiltered: allowed(all),
+            reader: { project, seesSecrets: keepsSecrets, zone },
+            writer: name && shorten(name, sourceMax),
+            lacksRoots,
+          }).then((result) => lost.toldIn(result, stores)),
+        );
+      });
     },
   };
   registerRemember(toolbox);

@@ -1,4 +1,4 @@
-/** The schemas of a tool. A node makes a server for each request, so they are built, compiled and converted once for all servers. */
+/** The schemas of a tool. A node makes many servers, so they are built, compiled and converted once for all servers. */
 import type { StandardSchemaWithJSON } from '@modelcontextprotocol/server';
 import type { z } from 'zod';
 import { text, toolArguments } from './tool-arguments.js';

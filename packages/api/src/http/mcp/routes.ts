@@ -1,7 +1,6 @@
 import { EngramError } from '@engram/kernel';
 import { turnForShortWork } from '@engram/kernel/internal/node';
-import type { createMcpHandler } from '@modelcontextprotocol/server';
-import type { FastifyRequest } from 'fastify';
+import type { FastifyReply, FastifyRequest } from 'fastify';
 import { Type, type Static } from 'typebox';
 import type { Caller } from '@engram/agents/mcp/memory-tools';
 import { noBatches, rpcErrorCodes, withObjectArguments } from '@engram/agents/mcp/messages';
@@ -13,8 +12,7 @@ import { spaceOfRequest } from '../fields.js';
 import { readJson } from '../json-body.js';
 import { measured } from '../route-helpers.js';
 import { ErrorAnswer, ref, SpaceHeader, SpaceQuery } from '../schemas.js';
-
-type McpHandler = ReturnType<typeof createMcpHandler>;
+import type { McpResponse } from './exchanges.js';
 
 /** An agent that gets no answer for this long has given up. */
 const callMsMax = 60_000;
@@ -48,7 +46,12 @@ interface Connection extends Pick<Caller, 'lockedSpace' | 'keepsSecrets'> {
   readonly space: string | undefined;
 }
 
-type HandlerFor = (request: FastifyRequest, connection: Connection, signal: AbortSignal) => McpHandler;
+type Respond = (
+  request: FastifyRequest,
+  message: unknown,
+  connection: Connection,
+  signal: AbortSignal,
+) => Promise<McpResponse>;
 
 // The tools check what they do themselves.
 export const permissions: RoutePermissions = { mcp: 'read' };
@@ -101,7 +104,7 @@ function connectionOf(header: string | undefined, query: Static<typeof McpQuery>
 
 function mcpRoute(server: HttpServer, context: RouteContext): void {
   // Loaded when the first agent calls, because that takes as long as half of a start.
-  let load: Promise<HandlerFor> | undefined;
+  let load: Promise<Respond> | undefined;
 
   server.post(
     '/mcp',
@@ -132,7 +135,7 @@ function mcpRoute(server: HttpServer, context: RouteContext): void {
       },
     },
     async (request, reply) => {
-      const { body, client } = request;
+      const { body } = request;
       const refused = Array.isArray(body) ? new RefusedMessage(rpcErrorCodes.invalidRequest, noBatches) : body;
       if (refused instanceof RefusedMessage) {
         reply.code(400).type('application/json').serializer(String);
@@ -141,22 +144,14 @@ function mcpRoute(server: HttpServer, context: RouteContext): void {
       const parsedBody = await withObjectArguments(body, (json) => readMessage(Buffer.from(json)));
       request.headers[ownersHeader] = 'own' satisfies OwnersView;
       const connection = connectionOf(request.headers['x-memory-space'], request.query);
-      load ??= handlers(context);
-      const gone = new AbortController();
-      reply.raw.once('close', () => gone.abort());
-      const signal = AbortSignal.any([gone.signal, AbortSignal.timeout(callMsMax)]);
-      const handlerFor = await load;
+      load ??= responder(context);
+      const signal = signalOfCall(reply);
+      const respond = await load;
       const run = async (): Promise<string> => {
-        const answer = await handlerFor(request as FastifyRequest, connection, signal).fetch(
-          webRequestOf(request, signal),
-          {
-            parsedBody,
-            ...(client && { authInfo: { clientId: client.name, token: '', scopes: [] } }),
-          },
-        );
-        reply.code(answer.status as 200).serializer(String);
-        for (const [name, value] of answer.headers) if (name !== 'content-length') void reply.header(name, value);
-        return wellFormedJson(await answer.text());
+        const response = await respond(request as FastifyRequest, parsedBody, connection, signal);
+        reply.code(response.status as 200).serializer(String);
+        void reply.headers(response.headers);
+        return wellFormedJson(response.body);
       };
       // The protocol costs more than most operations, so a message is admitted as a whole first.
       const space = connection.lockedSpace ?? spaceArgumentOf(parsedBody) ?? connection.space ?? 'default';
@@ -166,25 +161,27 @@ function mcpRoute(server: HttpServer, context: RouteContext): void {
   );
 }
 
-async function handlers(context: RouteContext): Promise<HandlerFor> {
-  const [{ createMcpHandler }, { memoryTools }, { memoriesOf }] = await Promise.all([
-    import('@modelcontextprotocol/server'),
-    import('@engram/agents/mcp/memory-tools'),
-    import('@engram/agents/mcp/memories-of'),
-  ]);
-  // The tools announce no changes, so the SDK ends a subscription at once, and each response can be read whole.
-  return (request, { space, ...options }, signal) =>
-    createMcpHandler(({ authInfo }) =>
-      memoryTools(
-        memoriesOf(context.memoryFor(request, signal), (operation, work) => measured(context, operation, work), space),
-        { author: authInfo?.clientId, ...options },
-      ),
-    );
+/** Aborts if the agent leaves before its response, or has waited too long. */
+function signalOfCall({ raw }: Pick<FastifyReply, 'raw'>): AbortSignal {
+  const ended = new AbortController();
+  const timer = setTimeout(() => ended.abort(), callMsMax).unref();
+  raw.once('close', () => {
+    clearTimeout(timer);
+    if (!raw.writableEnded) ended.abort();
+  });
+  return ended.signal;
 }
 
-function webRequestOf({ headers, url }: Pick<FastifyRequest, 'headers' | 'url'>, signal: AbortSignal): Request {
-  const given = Object.entries(headers).flatMap(([name, value]) =>
-    value === undefined ? [] : [[name, String(value)] as [string, string]],
-  );
-  return new Request(new URL(url, 'http://localhost'), { method: 'POST', headers: given, signal });
+async function responder(context: RouteContext): Promise<Respond> {
+  const [{ Exchanges }, { memoriesOf }] = await Promise.all([
+    import('./exchanges.js'),
+    import('@engram/agents/mcp/memories-of'),
+  ]);
+  const exchanges = new Exchanges();
+  return (request, message, { space, ...options }, signal) => {
+    const operations = context.memoryFor(request, signal);
+    const memories = memoriesOf(operations, (operation, work) => measured(context, operation, work), space);
+    const access = { memories, author: request.client?.name, ...options };
+    return exchanges.respondTo({ headers: request.headers, url: request.url, message, access, signal });
+  };
 }
