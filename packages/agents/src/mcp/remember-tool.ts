@@ -37,7 +37,7 @@ import {
   type Where,
 } from './tool-call.js';
 import { resolveNames } from './tool-names.js';
-import { fields, memory, named, sourceMax, textsOf, timestamp } from './tool-results.js';
+import { memory, named, originFields, sourceMax, textsOf, timestamp } from './tool-results.js';
 import { toolSchemas } from './tool-schemas.js';
 import {
   foreignWarning,
@@ -197,7 +197,7 @@ async function write(call: ToolCall, said: Said, target?: Target): Promise<Remem
     warningAbout(stored, said.tags, known, older, secrets, core),
     warningOfCopies('the corrected text', staying, offered, where),
   );
-  const { key, expires } = fields(stored, reader, 0);
+  const { key, expires } = originFields(stored, reader);
   return {
     id: stored.id,
     ...textsOf({ key }),

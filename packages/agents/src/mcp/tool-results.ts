@@ -46,16 +46,7 @@ export const memory = z.object({
 });
 
 export function fields(copy: Copy, reader: Reader, charactersMax = charactersShown): z.infer<typeof memory> {
-  const { project } = reader;
-  const { id, content, whenMs, tags, metadata } = copy;
-  const origin = textsOf({
-    key: metadata?.[metadataKeys.key],
-    written_by: metadata?.[metadataKeys.writtenBy],
-    source: metadata?.[metadataKeys.source],
-    supersedes: metadata?.[metadataKeys.supersedes],
-    expires: !tags.includes(pinnedTag) && metadata?.[metadataKeys.expiresAt],
-    other_project: relationOf(copy, project) === 'other' && metadata?.[originKeys.projectName],
-  });
+  const { id, content, whenMs, tags } = copy;
   const own = metadataFields(copy, reader, charactersMax);
   let room = tagsShare * charactersMax;
   return {
@@ -66,9 +57,23 @@ export function fields(copy: Copy, reader: Reader, charactersMax = charactersSho
     ...(tags.length > 0 && {
       tags: tags.filter((tag) => (room -= tag.length) >= 0).map((tag) => partOf(tag, 0, tag.length, reader)),
     }),
-    ...Object.fromEntries(Object.entries(origin).map(([key, text]) => [key, partOf(text, 0, sourceMax, reader)])),
+    ...originFields(copy, reader),
     ...(own.length > 0 && { metadata: Object.fromEntries(own) }),
   };
+}
+
+/** The fields that come from Engram's own metadata. */
+export function originFields(copy: Copy, reader: Reader): Record<string, string> {
+  const { tags, metadata } = copy;
+  const origin = textsOf({
+    key: metadata?.[metadataKeys.key],
+    written_by: metadata?.[metadataKeys.writtenBy],
+    source: metadata?.[metadataKeys.source],
+    supersedes: metadata?.[metadataKeys.supersedes],
+    expires: !tags.includes(pinnedTag) && metadata?.[metadataKeys.expiresAt],
+    other_project: relationOf(copy, reader.project) === 'other' && metadata?.[originKeys.projectName],
+  });
+  return Object.fromEntries(Object.entries(origin).map(([key, text]) => [key, partOf(text, 0, sourceMax, reader)]));
 }
 
 /** The first few of the memories that a result names beside its subject, with the start of their texts. */

@@ -19,7 +19,14 @@ const comparedCharactersMax = 2_000;
 /** Tells whether a text is close to this one. */
 export function closenessTo(content: string, termsOf: TermsOf): (other: string) => boolean {
   const own = termsIn(statementOf(content), termsOf);
-  return (other) => areClose(own, termsIn(statementOf(other), termsOf));
+  const isClose = (other: string): boolean => {
+    const terms = termsOf(textStart(statementOf(other), comparedCharactersMax));
+    // Most texts share too few terms even with their repetitions.
+    const sharedAtMost = terms.filter((term) => own.has(term)).length;
+    return sharedAtMost >= sharedShares.longer * own.size && areClose(own, new Set(terms));
+  };
+  const judged = new Map<string, boolean>();
+  return (other) => judged.getOrInsertComputed(other, isClose);
 }
 
 /** Of close texts that match about equally well, the later one gets the better score, if it has the same words of the cue. */

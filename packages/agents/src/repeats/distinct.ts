@@ -46,6 +46,7 @@ export async function recallDistinct<Answer extends Found>(
 
 /** Each text gets a place first. Copies that differ from its first hit in what a reader sees get the places that are left. */
 function choose(found: readonly Hit[], { limit, isWanted }: DistinctOptions): DistinctHit[] {
+  if (!found.some((hit) => isWanted(hit, [], found))) return [];
   const chosen: DistinctHit[] = [];
   const spare: DistinctHit[] = [];
   const texts = groupBy(found, ({ memory }) => copyKey(memory));

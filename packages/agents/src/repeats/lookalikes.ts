@@ -62,18 +62,16 @@ export function currentCopiesOf(search: Search, content: string): Promise<Copy[]
 
 /** The memories with this text. */
 export async function copiesOf(search: Search, content: string, superseded = true): Promise<Copy[]> {
-  const key = textKey(content);
-  const { found } = await recallByText(search, content, superseded);
-  return found.filter((memory) => textKey(memory.content) === key);
+  return (await recallByText(search, content, superseded)).copies;
 }
 
 async function recallByText(
   search: Search,
   content: string,
   superseded: boolean,
-): Promise<{ readonly found: Copy[]; readonly isComplete: boolean }> {
+): Promise<{ readonly found: Copy[]; readonly copies: Copy[]; readonly isComplete: boolean }> {
   const text = textStart(statementOf(content).trim(), cueCharactersMax);
-  if (text === '') return { found: [], isComplete: true };
+  if (text === '') return { found: [], copies: [], isComplete: true };
   const key = textKey(content);
   // Long exchanges rank low, so the search for what a forget leaves begins with a larger recall.
   const limits = superseded ? windows.slice(1) : windows;
@@ -84,7 +82,7 @@ async function recallByText(
     const copies = found.filter((memory) => textKey(memory.content) === key);
     // Copies differ in score by their tags and neighbours, so they need not be next to each other.
     const mayBeMore = found.length === limit && copies.length > (limit === windows[0] ? 1 : limit / 4);
-    if (!mayBeMore || step === limits.length - 1) return { found, isComplete: !mayBeMore && !partial };
+    if (!mayBeMore || step === limits.length - 1) return { found, copies, isComplete: !mayBeMore && !partial };
   }
 }
 

@@ -9,7 +9,11 @@ const ending = new RegExp(String.raw`(?<=\n|[.!?;。] |。)${label}(${words})$`,
 /** A longer ending is no list of a few words. */
 const charactersMax = 300;
 
-const endingOf = (content: string): RegExpExecArray | null => ending.exec(content.trimEnd().slice(-charactersMax));
+function endingOf(content: string): RegExpExecArray | null {
+  const end = content.trimEnd().slice(-charactersMax);
+  // The label has a colon, which is much quicker to find.
+  return end.includes(':') ? ending.exec(end) : null;
+}
 
 /** The text without these words. */
 export function statementOf(content: string): string {

@@ -38,6 +38,11 @@ export type VisitWord = (word: Word, parts?: number) => void;
  */
 export function analyse(text: string): Analysis {
   const terms: string[] = [];
+  // No vocabulary has this edition, so all terms are among the unnumbered ones, in their order.
+  if (!mayHaveEscapes(text) && known.find(text, -1) && known.unknownEnd === 0) {
+    for (let i = 0; i < known.unnumberedEnd; i++) terms.push(words.readSlot(known.unnumbered[i]!).term);
+    return { terms, asks: asciiAsks(text) };
+  }
   const visit: VisitWord = ({ term, stopWord }) => {
     if (stopWord === undefined) terms.push(term);
   };

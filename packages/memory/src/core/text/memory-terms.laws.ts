@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { cases } from '../../../../../tools/testing/test-tier.js';
-import { readText } from './analysis.js';
+import { analyse, readText } from './analysis.js';
 import { knownCharactersMax } from './known-words.js';
 import { MemoryTerms, type Text } from './memory-terms.js';
 import { Vocabulary } from '../postings/vocabulary.js';
@@ -91,6 +91,21 @@ test('a memory has the same terms, whether its words and tags are new, or known 
         const number = vocabulary.find('word', 'anna') ?? vocabulary.find('tag', 'anna');
         if (releases && number !== undefined) vocabulary.release(number);
       }
+    }),
+    { numRuns: cases(300) },
+  );
+});
+
+test('a text has the same analysis, whether its words are new or known', async () => {
+  await fc.assert(
+    fc.property(content, (text) => {
+      const first = analyse(text);
+      const terms: string[] = [];
+      const asks = readText(text, ({ term, stopWord }) => void (stopWord ?? terms.push(term)));
+      expect([first, analyse(text)]).toEqual([
+        { terms, asks },
+        { terms, asks },
+      ]);
     }),
     { numRuns: cases(300) },
   );
