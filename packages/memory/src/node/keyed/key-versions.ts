@@ -41,6 +41,8 @@ export class KeyVersions {
 
   /** False for an id that is no version. */
   isReplaced(id: MemoryId): boolean {
+    // A get has just found it by its slot.
+    if (id === this.#lastFound?.latest) return false;
     const latest = isVersion(id) ? this.latest(id) : undefined;
     return latest !== undefined && isLater(latest, id);
   }

@@ -15,6 +15,7 @@ const text = fc.oneof(
 const time = fc.oneof(fc.integer({ min: -200, max: 200 }), fc.integer({ min: 2 ** 40, max: 2 ** 41 }));
 const usualMark = { key: `default/${'k'.repeat(36)}#7`, fingerprint: 'f'.repeat(32), expiresAtMs: 2 ** 40 };
 const mark = fc.oneof(fc.constant(usualMark), fc.record({ key: text, fingerprint: text, expiresAtMs: time }));
+const key = fc.string({ unit: fc.constantFrom(...'k7é🍵"\\\n}'), maxLength: 4 });
 const embeddingOf = (length: number) => Float32Array.from({ length }, (_, at) => Math.sin(at));
 const memory = fc
   .record({
@@ -24,7 +25,10 @@ const memory = fc
     whenMs: time,
     storedAtMs: time,
     dimension: fc.constantFrom(0, 0, 63, 64),
-    metadata: fc.constantFrom(undefined, undefined, {}, { user: 7, é: [null] }, { long: 'x'.repeat(300) }),
+    metadata: fc.oneof(
+      fc.constantFrom(undefined, undefined, {}, { user: 7, é: [null] }, { long: 'x'.repeat(300) }),
+      fc.record({ 'engram.key': key, user: key }, { requiredKeys: ['engram.key'], noNullPrototype: true }),
+    ),
   })
   .map(({ content, dimension, metadata, ...fields }) =>
     memoryWith('m1', content, {

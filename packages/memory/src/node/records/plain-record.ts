@@ -1,6 +1,7 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import { isMemoryId, isSpaceId } from '@engram/kernel/internal/core';
 import { memoryLimits, type Memory } from '../../core/memory.js';
+import { metadataKeys } from '../../core/reserved-names.js';
 import type { IdempotencyMark, StoreOperation } from './operation.js';
 
 /**
@@ -118,10 +119,16 @@ function readMemory(bytes: Buffer, space: SpaceId, id: MemoryId): Memory | undef
 
 type Writable<Fields> = { -readonly [Field in keyof Fields]: Fields[Field] };
 
+/** The metadata of most puts. `JSON.parse` would enter each short key in V8's table of strings. */
+const onlyKey = new RegExp(String.raw`^\{"${RegExp.escape(metadataKeys.key)}":"([^"\\\p{Cc}]*)"\}$`, 'u');
+
 function readMetadata(bytes: Buffer): Memory['metadata'] {
   const json = readText(bytes);
+  if (json?.[0] !== '{') return undefined;
+  const key = onlyKey.exec(json)?.[1];
+  if (key !== undefined) return { [metadataKeys.key]: key };
   try {
-    return json?.[0] === '{' ? (JSON.parse(json) as Memory['metadata']) : undefined;
+    return JSON.parse(json) as Memory['metadata'];
   } catch {
     return undefined;
   }
