@@ -92,16 +92,6 @@ export const checks: readonly Check[] = [
             reason: `must be larger than wal.group_bytes (${formatSize(wal.group_bytes)}) by at least ${formatSize(segmentHeaderBytesMax)}, because a group lies in one segment`,
           },
   },
-  {
-    key: 'wal.checkpoint_every_ms',
-    needs: ['memory.flush_every_ms'],
-    complaint: ({ wal, memory }) =>
-      wal.checkpoint_every_ms >= memory.flush_every_ms
-        ? undefined
-        : {
-            reason: `must be at least memory.flush_every_ms (${formatDuration(memory.flush_every_ms)}): a checkpoint records what was flushed`,
-          },
-  },
   ...tlsChecks,
   {
     key: 'backup.directory',

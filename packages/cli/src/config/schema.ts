@@ -202,7 +202,7 @@ const memory = z.object({
       'Maximum spaces on this node. Health warns from 90 %. Beyond it, new spaces fail with `capacity_exhausted`.',
   }),
   flush_every_ms: duration({
-    default: '200ms',
+    default: '500ms',
     minMs: 1,
     maxMs: 60_000,
     description: 'Interval for committing logged operations to the store.',

@@ -287,11 +287,6 @@ const wrong: readonly Wrong[] = [
     says: 'wal.segment_bytes = "8MiB"  (engram.toml:2)\n    must be larger than wal.group_bytes (8MiB) by at least 4KiB, because a group lies in one segment.',
   },
   {
-    what: 'checkpoints more often than flushes',
-    toml: '[memory]\nflush_every_ms = "10s"',
-    says: 'wal.checkpoint_every_ms = "5s"  (default; memory.flush_every_ms: engram.toml:2)\n    must be at least memory.flush_every_ms (10s): a checkpoint records what was flushed.',
-  },
-  {
     what: 'a request shorter than its headers',
     toml: '[server]\nrequest_timeout_ms = "5s"',
     says: 'server.request_timeout_ms = "5s"  (engram.toml:2)\n    must be at least server.headers_timeout_ms (20s), which is a part of it.',
