@@ -78,7 +78,7 @@ import { MemoryState } from './memory-state.js';
 import { memoryForgotten, memoryNotFound, shuttingDown, spaceNotFound } from './refusals.js';
 import { provisionalWarning } from './provisional-primary.js';
 import { ProvisionalWrites } from './provisional-writes.js';
-import { recalledPatterns } from './recalled-patterns.js';
+import { recalledPatterns, type PatternSources } from './recalled-patterns.js';
 import { Repairs } from './repairs.js';
 import { Scrub } from './scrub.js';
 import type { SpacePartitions } from './space-partitions.js';
@@ -486,9 +486,11 @@ export class Engine {
     );
     if (request.patterns !== true) return answer;
     // The work goes on after the time limit, and the next recall uses it.
-    const sources: Pick<MemoryStore, 'patterns' | 'recall'> = {
+    const endMs = nowMs(this.#time) + timeoutMs;
+    const inTime = (): boolean => nowMs(this.#time) < endMs;
+    const sources: PatternSources = {
       patterns: (space) => this.consolidator.recent(space),
-      recall: (spaces, cue, options) => this.#store.recall(spaces, cue, { asOfMs, ...options! }),
+      recall: (spaces, cue, options) => this.#store.recallConcurrently(spaces, cue, { asOfMs, ...options }, inTime),
     };
     const patterns = await Promise.race([
       recalledPatterns(sources, request, answer.memories).catch(() => undefined),

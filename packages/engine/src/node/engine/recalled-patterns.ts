@@ -21,12 +21,23 @@ const hitsMin = 2;
 /** Further hits among which the other memories of a topic are looked for. */
 const rankedMax = 200;
 
+interface Found {
+  readonly hits: Iterable<{ readonly memory: Memory }>;
+}
+
+/** A store, or one whose recalls wait for their turn. */
+export interface PatternSources extends Pick<MemoryStore, 'patterns'> {
+  recall(spaces: readonly SpaceId[], cue: Cue, options: { readonly limit: number }): Found | Promise<Found>;
+}
+
+const memoriesOf = ({ hits }: Found): Memory[] => Array.from(hits, ({ memory }) => memory);
+
 /**
  * The topics that several hits belong to, with some of their other memories. They answer questions that need several
  * memories better than more hits do.
  */
 export async function recalledPatterns(
-  store: Pick<MemoryStore, 'patterns' | 'recall'>,
+  store: PatternSources,
   { cue }: Pick<RecallRequest, 'cue'>,
   hits: readonly RecalledMemory[],
 ): Promise<readonly RecalledPattern[]> {
@@ -35,13 +46,14 @@ export async function recalledPatterns(
   for (const [space, ids] of bySpace) {
     if (ids.size < hitsMin) continue;
     const ofHits = (await store.patterns(space, 'recent')).filter(({ sources }) => sources.some((id) => ids.has(id)));
-    for (const pattern of withinFilter(store, space, cue, ofHits)) found.push({ ...pattern, space });
+    for (const pattern of await withinFilter(store, space, cue, ofHits)) found.push({ ...pattern, space });
   }
+  const best = bestPatterns(found, hits);
   const ranked = new Map<SpaceId, readonly Memory[]>();
-  return bestPatterns(found, hits).map(({ space, id, label, sources, strength, confidence, ageMs }) => {
-    const others =
-      ranked.get(space) ?? store.recall([space], cue, { limit: rankedMax }).hits.map(({ memory }) => memory);
-    ranked.set(space, others);
+  for (const space of new Set(best.map((pattern) => pattern.space)))
+    ranked.set(space, memoriesOf(await store.recall([space], cue, { limit: rankedMax })));
+  return best.map(({ space, id, label, sources, strength, confidence, ageMs }) => {
+    const others = ranked.get(space)!;
     // A key may have been put since it became a hit.
     const shown = new Set([...bySpace.get(space)!].map(slotOrId));
     const wanted = new Set(sources.filter((source) => !shown.has(slotOrId(source))));
@@ -54,17 +66,17 @@ export async function recalledPatterns(
  * A pattern shows the ids and words of its sources, so each of them must pass the filter of the cue. One with a source beyond the
  * latest matches is left out unchecked.
  */
-function withinFilter(
-  store: Pick<MemoryStore, 'recall'>,
+async function withinFilter(
+  store: PatternSources,
   space: SpaceId,
   cue: Cue,
   patterns: readonly AgedPattern[],
-): readonly AgedPattern[] {
+): Promise<readonly AgedPattern[]> {
   const { text: _text, embedding: _embedding, superseded: _superseded, ...filter } = cue;
   const isSet = (part: unknown): boolean => typeof part === 'number' || Object.keys(part ?? {}).length > 0;
   if (patterns.length === 0 || !Object.values(filter).some(isSet)) return patterns;
-  const { hits } = store.recall([space], { ...filter, superseded: true }, { limit: cueLimits.limitMax });
-  const passing = new Set(hits.map(({ memory }) => memory.id));
+  const found = await store.recall([space], { ...filter, superseded: true }, { limit: cueLimits.limitMax });
+  const passing = new Set(memoriesOf(found).map(({ id }) => id));
   return patterns.filter(({ sources }) => sources.every((id) => passing.has(id)));
 }
 
