@@ -310,6 +310,8 @@ export class Database {
 
   memory(space: SpaceId, id: MemoryId): Uint8Array | undefined {
     if (this.#unfinished.has(space)) return undefined;
+    // A key has one record, and its id begins with a hash. So no flipped bit makes it equal to another.
+    if (isVersion(id)) return this.#memories.get([space, id]);
     return this.#unmapped.get(`${space}\0${id}`) ?? this.#memories.get([space, id]);
   }
 
