@@ -69,7 +69,9 @@ function engineOptions(config: Config, { metrics, log, tls, tracing }: NodeParts
       maxSpaces: memory.max_spaces,
       flushEveryMs: memory.flush_every_ms,
       flushAtOperations: memory.flush_at_operations,
-      recallThreads: workerThreads(query.threads, (err) => log.warn({ err }, 'a recall thread has failed')),
+      recallThreads: workerThreads(query.threads, (err) =>
+        log.warn({ err }, 'a thread of the recall index has failed'),
+      ),
       onStatusChange: (status) => log.warn({ status }, 'the store changed its state'),
     },
     log,

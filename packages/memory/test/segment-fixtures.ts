@@ -4,9 +4,11 @@ import { join } from 'node:path';
 import { parseMemoryId, parseSpaceId } from '@engram/kernel';
 import { open as openLmdb, type Database } from 'lmdb';
 import { expect, onTestFinished } from 'vitest';
+import { metadataKeys } from '../src/core/reserved-names.js';
+import { nextVersion, slotOfKey } from '../src/node/keyed/version-ids.js';
 import { completeDraft } from '../src/node/records/draft.js';
 import { openMemoryStore } from '../src/node/memory-store.js';
-import type { Operation } from '../src/node/records/operation.js';
+import type { Operation, StoreOperation } from '../src/node/records/operation.js';
 import type { MemoryStore } from '../src/node/store-contract.js';
 
 export const space = parseSpaceId('travel');
@@ -19,6 +21,14 @@ export const stored = (...given: Parameters<typeof memoryOf>): Operation => ({
   memory: memoryOf(...given),
 });
 export const forgotten = (number: number): Operation => ({ kind: 'forget', space, id: idOf(number), atMs: 1 });
+
+/** A later `stamp` replaces the memory of the same number. */
+export function put(number: number, stamp: number, content: string, more = {}): StoreOperation {
+  const key = `key${number}`;
+  const id = nextVersion(slotOfKey(key), undefined, stamp, BigInt(stamp));
+  const memory = memoryOf(number, content, more);
+  return { kind: 'store', memory: { ...memory, id, metadata: { ...memory.metadata, [metadataKeys.key]: key } } };
+}
 
 export function apply(store: MemoryStore, operations: readonly Operation[]): void {
   const first = store.applied.lsn + 1;

@@ -1,6 +1,6 @@
 import { Random, type MemoryId } from '@engram/kernel';
 import type { Memory } from '../src/core/memory.js';
-import { MemoryTable } from '../src/core/memory-table.js';
+import { MemoryTable } from '../src/core/table/memory-table.js';
 import { memoryWith } from './memory-fixtures.js';
 
 export const dayMs = 86_400_000;

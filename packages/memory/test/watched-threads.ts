@@ -1,7 +1,8 @@
+import type { Indexer, IndexerEvents, IndexJob } from '../src/core/backlog/index-jobs.js';
 import type { RecallThread } from '../src/core/pool/messages.js';
 import type { RecallThreads } from '../src/node/recall/pooled-recalls.js';
 
-/** Counts what happens to the threads. */
+/** Counts what happens to the threads. The messages of the index thread are cloned, as they are between real ones. */
 export function watched(threads: RecallThreads) {
   const seen = {
     started: 0,
@@ -11,9 +12,31 @@ export function watched(threads: RecallThreads) {
     running: new Set<RecallThread>(),
     failures: [] as string[],
   };
+  const indexer = {
+    started: 0,
+    ready: 0,
+    jobs: [] as IndexJob[],
+    running: new Set<Indexer>(),
+    events: undefined as IndexerEvents | undefined,
+  };
   const recallThreads: RecallThreads = {
     ...threads,
     onFailure: (error) => seen.failures.push((error as Error).message),
+    startIndexer(events) {
+      indexer.started++;
+      indexer.events = events;
+      const thread = threads.startIndexer({
+        ...events,
+        ready: () => (indexer.ready++, events.ready()),
+        answered: (answer) => events.answered(structuredClone(answer)),
+      });
+      indexer.running.add(thread);
+      return {
+        send: (job) => (indexer.jobs.push(job), thread.send(structuredClone(job))),
+        receive: (waitMs) => structuredClone(thread.receive(waitMs)),
+        end: () => (indexer.running.delete(thread), thread.end()),
+      };
+    },
     start(events, vectors) {
       seen.started++;
       const thread = threads.start(
@@ -32,5 +55,5 @@ export function watched(threads: RecallThreads) {
       };
     },
   };
-  return { seen, recallThreads };
+  return { seen, indexer, recallThreads };
 }

@@ -170,7 +170,8 @@ export class EngramProcess {
     const { partitions, expireEveryMs, hasShortLog } = machine.settings;
     const random = host.random.fork('threads');
     const nextMs = (): number | 'dies' => (random.chance(0.01) ? 'dies' : 2 * random.float());
-    const memory = { recallThreads: simulatedThreads({ clock: host.clock, nextMs }), segmentFromMemories: 2 };
+    const recallThreads = simulatedThreads({ clock: host.clock, nextMs, nextIndexMs: nextMs });
+    const memory = { recallThreads, segmentFromMemories: 2 };
     const node = await openNode(host, {
       engine: {
         dataDirectory,

@@ -303,7 +303,8 @@ const query = z.object({
   threads: optionalWholeNumber({
     min: 0,
     max: 64,
-    description: 'Maximum recall threads, lowered to one per 256 MiB of RAM. Unset: cores − 1, at most 8.',
+    description:
+      'Maximum recall threads, lowered to one per 256 MiB of RAM. Unless it is 0, one more indexes. Unset: cores − 1, at most 8.',
   }),
 });
 

@@ -3,7 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { cases } from '../../../../tools/testing/test-tier.js';
 import { memoryWith } from '../../test/memory-fixtures.js';
 import { filterOf, passes } from './filters.js';
-import { MemoryTable } from './memory-table.js';
+import { MemoryTable } from './table/memory-table.js';
 
 const memoryAt = (at: number) =>
   memoryWith(`m${at}`, 'tea', {
@@ -68,7 +68,8 @@ test.each([
   const { members } = filterOf(table, given);
 
   expect(members!.ordinals).toHaveLength(memories.filter((memory) => passes(given, memory)).length);
-  expect(reads.flatMap(({ mock }) => mock.calls.map(([term]) => table.postings.count(term)))).toEqual([9]);
+  const terms = new Set(reads.flatMap(({ mock }) => mock.calls.map(([term]) => term)));
+  expect([...terms].map((term) => table.postings.count(term))).toEqual([9]);
 });
 
 test('a range tells apart more keys than its hashes do', () => {

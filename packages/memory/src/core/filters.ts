@@ -5,7 +5,7 @@ import { fractionsMark } from './match/fields.js';
 import { meets, testsOf } from './match/match.js';
 import type { Memory } from './memory.js';
 import { fieldsOf } from './metadata.js';
-import type { MemoryTable } from './memory-table.js';
+import type { MemoryTable } from './table/memory-table.js';
 import { OrdinalSet } from './ordinal-set.js';
 import { holdsAny } from './postings/holders.js';
 import { ordinalIn } from './postings/postings.js';
@@ -123,14 +123,12 @@ function enumerate(table: MemoryTable, cue: Cue, conditions: Conditions): Terms 
 
 function enumerateHolders(table: MemoryTable, terms: Terms): void {
   members.begin(table.ordinalsEnd, postingsOf(table, terms));
-  for (const term of terms) {
-    if (table.postings.column(term) === undefined) table.postings.eachRun(term, addMembers);
-    else addMembers(table.postings.of(term), 0, table.postings.count(term));
-  }
+  for (const term of terms) addMembers(table.postings.of(term));
 }
 
-function addMembers(postings: Uint32Array, from: number, to: number): void {
-  for (let at = from; at < to; at++) if (!members.has(ordinalIn(postings[at]!))) members.add(ordinalIn(postings[at]!));
+function addMembers(postings: Uint32Array): void {
+  for (let at = 0; at < postings.length; at++)
+    if (!members.has(ordinalIn(postings[at]!))) members.add(ordinalIn(postings[at]!));
 }
 
 /** Undefined if too many memories have them. */

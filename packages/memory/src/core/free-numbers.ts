@@ -1,5 +1,5 @@
 import { grown } from './growable.js';
-import type { ImagePart, ImageReader, ImageWriter } from './table-image.js';
+import type { ImagePart, ImageReader, ImageWriter } from './table/table-image.js';
 
 /** Hands out small numbers, those that were given back first. */
 export class FreeNumbers implements ImagePart {

@@ -25,6 +25,8 @@ export function limitAllocations(check: typeof fits): void {
   fits = check;
 }
 
+export const areAllocationsLimited = (): boolean => fits !== undefined;
+
 export const canAllocate = (bytes: number): boolean => fits?.(bytes) ?? true;
 
 /** An array of zeros. @param shared Whether other threads can read it. */

@@ -3,7 +3,7 @@ import type { Cue } from './cue.js';
 import type { Due } from './due.js';
 import { countInTime, fieldsFilter, filterOf, inTime, timeFilter, type Filter } from './filters.js';
 import type { ListOrder, ListPlace } from './list-order.js';
-import type { MemoryTable } from './memory-table.js';
+import type { MemoryTable } from './table/memory-table.js';
 import { TopK } from './ranking/ranking.js';
 
 /**

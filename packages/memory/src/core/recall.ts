@@ -19,7 +19,7 @@ import { vectorMatchesOf } from './vectors/estimated-matches.js';
 import { Evidence } from './ranking/evidence.js';
 import { filterOf, type Filter } from './filters.js';
 import { noLateMatches, type Bar, type LateMatches } from './ranking/late-matches.js';
-import type { MemoryTable } from './memory-table.js';
+import type { MemoryTable } from './table/memory-table.js';
 import type { ResolvedRecallTuning } from './options.js';
 import { noPrior } from './ranking/prior.js';
 import { TopK, type RanksBefore } from './ranking/ranking.js';

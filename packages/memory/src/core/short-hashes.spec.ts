@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { someOf } from '../../../../tools/testing/test-tier.js';
-import { LazyIndex } from './lazy-index.js';
-import { UnreadTexts } from './unread-texts.js';
+import { LazyIndex } from './small-spaces/lazy-index.js';
+import { UnreadTexts } from './backlog/unread-texts.js';
 
 const hashOf = (at) => createHash('sha1').update(`${at}`).digest('hex');
 

@@ -1,11 +1,11 @@
 import type { MemoryId } from '@engram/kernel';
 import type { Cue, RecallOptions, RecallResult } from './cue.js';
 import type { Memory } from './memory.js';
-import { MemoryTable } from './memory-table.js';
+import { MemoryTable } from './table/memory-table.js';
 import { resolveRecallTuning, type RecallTuning, type ResolvedRecallTuning } from './options.js';
 import { recall } from './recall.js';
 import { addVector, hasVector, idsWithoutVector, removeVectors } from './vectors/table-vectors.js';
-import { UnreadTexts } from './unread-texts.js';
+import { UnreadTexts } from './backlog/unread-texts.js';
 
 /**
  * The index of one space, in memory. The result of a recall depends only on the set of memories in the index: not on

@@ -3,22 +3,22 @@ import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
 import { OptionsError } from '@engram/kernel';
 import { checkNoOptions } from '@engram/kernel/internal/options';
-import { sharedFromMemories } from '../core/guarded-table.js';
+import type { Indexer, IndexerEvents } from '../core/backlog/index-jobs.js';
 import type { JobAnswer, RecallThread, RecallThreadEvents, VectorAccess } from '../core/pool/messages.js';
 import { avoidsWebAssembly } from '../core/web-assembly.js';
+import { startIndexer, type IndexPort } from './recall/index-port.js';
 import { JobSignals } from './recall/job-signals.js';
 import type { RecallThreads } from './recall/pooled-recalls.js';
 
-export interface WorkerData {
-  readonly signals: SharedArrayBuffer;
-  readonly avoidsWebAssembly: boolean;
-  readonly vectors: VectorAccess | undefined;
-}
+/** A thread either answers recalls or indexes. */
+type Role = { readonly signals: SharedArrayBuffer; readonly vectors: VectorAccess | undefined } | IndexPort;
+
+export type WorkerData = Role & { readonly avoidsWebAssembly: boolean };
 
 /** The main thread parses every request and writes every response, so it cannot keep more threads busy. */
 const countByDefaultMax = 8;
 /** In a smaller space, a recall takes less time than the messages to and from a thread. */
-const memoriesMin = sharedFromMemories;
+const memoriesMin = 10_000;
 /** How long the main thread blocks for a recall that is running. A thread that takes longer is replaced. */
 const interruptMs = 50;
 
@@ -26,10 +26,10 @@ const interruptMs = 50;
 const resourceLimits = { maxYoungGenerationSizeMb: 6, maxOldGenerationSizeMb: 128, codeRangeSizeMb: 32 };
 
 /**
- * Worker threads for the option `recallThreads` of a store. None is started before a large space is recalled, and idle ones end.
+ * Worker threads for the option `recallThreads` of a store. None is started before a large space is written or recalled, and idle ones end.
  *
- * @param count @default one less than the cores, and at most 8
- * @param onFailure Hears that a thread has died, hung or not started. No recall is lost by that.
+ * @param count How many answer recalls. Unless it is 0, one more indexes. @default one less than the cores, and at most 8
+ * @param onFailure Hears that a thread has died, hung or not started. No write is lost by that.
  * @throws EngramError `invalid_options`
  */
 export function workerThreads(
@@ -38,20 +38,29 @@ export function workerThreads(
 ): RecallThreads {
   checkNoOptions('workerThreads', count);
   if (!Number.isInteger(count) || count < 0) throw new OptionsError('count', 'must be a whole number of at least 0');
-  return { count, memoriesMin, sharesWork: true, start, onFailure };
+  return { count, memoriesMin, sharesWork: true, start, startIndexer: startIndexThread, onFailure };
+}
+
+function startIndexThread(events: IndexerEvents): Indexer {
+  return startIndexer(events, (port) => startWorker('index', port));
+}
+
+function startWorker(name: string, role: Role): Worker {
+  const entry = entryBeside(import.meta.url);
+  // The sources need the loader of this process.
+  const isSource = entry.pathname.endsWith('.ts');
+  return new Worker(entry, {
+    name,
+    workerData: { ...role, avoidsWebAssembly: avoidsWebAssembly() } satisfies WorkerData,
+    transferList: 'port' in role ? [role.port] : [],
+    execArgv: isSource ? process.execArgv.filter((flag) => flag.startsWith('--import=')) : [],
+    resourceLimits,
+  });
 }
 
 function start(events: RecallThreadEvents, vectors?: VectorAccess): RecallThread {
   const signals = new JobSignals();
-  const entry = entryBeside(import.meta.url);
-  // The sources need the loader of this process.
-  const isSource = entry.pathname.endsWith('.ts');
-  const worker = new Worker(entry, {
-    name: 'recall',
-    workerData: { signals: signals.buffer, avoidsWebAssembly: avoidsWebAssembly(), vectors } satisfies WorkerData,
-    execArgv: isSource ? process.execArgv.filter((flag) => flag.startsWith('--import=')) : [],
-    resourceLimits,
-  });
+  const worker = startWorker('recall', { signals: signals.buffer, vectors });
   let isEnded = false;
   let lastJob = 0;
   const fail = (error: unknown): void => {

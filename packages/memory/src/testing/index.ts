@@ -10,6 +10,6 @@
  *
  * For Engram's own packages. It may change in any release.
  */
-export { GuardedTable } from '../core/guarded-table.js';
+export { GuardedTable } from '../core/table/guarded-table.js';
 export { simulatedDatabase, SimulatedTables } from './simulated-database.js';
 export { simulatedThreads } from './simulated-threads.js';

@@ -1,6 +1,6 @@
 import { grown } from '../growable.js';
 import { offsetOf, sliceClassFor, type Slices } from '../postings/slices.js';
-import type { ImagePart, ImageReader, ImageWriter } from '../table-image.js';
+import type { ImagePart, ImageReader, ImageWriter } from '../table/table-image.js';
 
 /** A term, and the address of the next cell or 0. */
 const cellClass = sliceClassFor(2);

@@ -1,7 +1,7 @@
 import { mix32 } from '@engram/kernel/internal/core';
 import { grown } from '../growable.js';
 import type { StringTable } from '../postings/string-table.js';
-import type { ImagePart, ImageReader, ImageWriter } from '../table-image.js';
+import type { ImagePart, ImageReader, ImageWriter } from '../table/table-image.js';
 import { fractionsField, hasFractions, keyIn, textIn } from './fields.js';
 import { hasFractionWithin } from './fractions.js';
 import { isWithin, magnitudeOf, type Range } from './magnitude.js';

@@ -4,8 +4,8 @@ import { cases } from '../../../../../tools/testing/test-tier.js';
 import { indexOf, memoryWith } from '../../../test/memory-fixtures.js';
 import { checkCue } from '../cue.js';
 import { passes } from '../filters.js';
-import { LazyIndex } from '../lazy-index.js';
-import { UnreadTexts } from '../unread-texts.js';
+import { LazyIndex } from '../small-spaces/lazy-index.js';
+import { UnreadTexts } from '../backlog/unread-texts.js';
 import type { Condition, Match } from './match.js';
 
 const numbers = new Map<unknown, number>([

@@ -1,8 +1,7 @@
 /** What the pool and its threads say to each other. All of it survives a structured clone. */
 import type { SpaceId } from '@engram/kernel';
 import type { Cue, RecallOptions, RecallResult } from '../cue.js';
-import type { TableImage } from '../table-image.js';
-import type { WasmMemory } from '../web-assembly.js';
+import type { ImageUpdate } from '../table/image-updates.js';
 
 /** Work that only reads a table. */
 export interface Task {
@@ -10,16 +9,6 @@ export interface Task {
   readonly space: SpaceId;
   readonly cue: Cue;
   readonly options: RecallOptions;
-}
-
-/** How the image of a table differs from the one that a thread has. */
-export interface ImageUpdate {
-  readonly numbers: TableImage['numbers'];
-  readonly arrayCount: number;
-  /** The arrays that are new, each with its place. */
-  readonly arrays: readonly (readonly [number, TableImage['arrays'][number]])[];
-  /** The places of those that are pages of codes, each with the `handle` of its kernels. */
-  readonly codePages: readonly (readonly [number, WasmMemory | undefined])[];
 }
 
 export interface JobMessage {

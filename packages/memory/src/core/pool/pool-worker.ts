@@ -1,7 +1,7 @@
-import type { GuardedTable } from '../guarded-table.js';
-import type { TableImage } from '../table-image.js';
+import type { GuardedTable } from '../table/guarded-table.js';
+import { bytesLeftBehind, updateFor } from '../table/image-updates.js';
+import type { TableImage } from '../table/table-image.js';
 import type { JobMessage, RecallThread, Task } from './messages.js';
-import { bytesLeftBehind, updateFor } from './table-copies.js';
 
 /** The image of a table that a thread was sent last. */
 interface Sent {

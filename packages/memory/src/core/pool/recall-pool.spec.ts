@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { memoryWith, someSpace as space } from '../../../test/memory-fixtures.js';
-import { GuardedTable } from '../guarded-table.js';
-import { MemoryTable } from '../memory-table.js';
+import { GuardedTable } from '../table/guarded-table.js';
+import { MemoryTable } from '../table/memory-table.js';
 import { poolLimits, RecallPool } from './recall-pool.js';
 
 /** A pool whose first thread is starting. The test plays the threads. */
@@ -25,7 +25,14 @@ function starting() {
     const answers = [];
     const task = { kind: 'recall', space, cue: { text: 'tea', ...cue }, options: { limit: 5, explain: true } } as const;
     pool.submit(
-      { table, task, inTime: () => true, resolve: (answer) => answers.push(answer), reject: expect.unreachable },
+      {
+        table,
+        task,
+        inTime: () => true,
+        readTexts: () => table.asApplied.readTexts(),
+        resolve: (answer) => answers.push(answer),
+        reject: expect.unreachable,
+      },
       false,
     );
     return answers;

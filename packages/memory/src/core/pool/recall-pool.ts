@@ -1,5 +1,5 @@
 import type { RecallResult } from '../cue.js';
-import type { GuardedTable, TableReader, TableWatcher } from '../guarded-table.js';
+import type { GuardedTable, TableReader, TableWatcher } from '../table/guarded-table.js';
 import type { JobAnswer, RecallThreadEvents, Task } from './messages.js';
 import { PoolWorker, type PoolThread } from './pool-worker.js';
 import { perform } from './table-copies.js';
@@ -46,6 +46,8 @@ export interface PoolRequest {
   readonly table: GuardedTable;
   readonly task: Task;
   inTime(): boolean;
+  /** Begins to index the backlog of the table. */
+  readTexts(): void;
   /**
    * Undefined if the time was up before its turn, or the table was released or is behind. During this call, the table has each hit, or
    * has it as `leaving`.
@@ -56,11 +58,9 @@ export interface PoolRequest {
 
 interface Job extends TableReader {
   readonly request: PoolRequest;
-  /** The changes that the table had accepted when it arrived. It sees at least these. */
-  readonly after: number;
   /** A job goes to a thread only once, so none is repeated without end. */
   staysHere: boolean;
-  /** Whether the table has changed since the job was sent to a thread. */
+  /** Whether the table has changed since the job began to hold it. It goes to no thread then, so that it is not revoked without end. */
   isRevoked: boolean;
   worker: Worker | undefined;
 }
@@ -68,13 +68,15 @@ interface Job extends TableReader {
 type Worker = PoolWorker<Job>;
 
 /**
- * Decides which thread answers a recall, and when. A recall begins once its table has the changes that came before it. Those
- * wait only for recalls that came before them, so neither side starves. Whatever a thread does not answer, the main thread does.
+ * Decides which thread answers a recall, and when. A recall holds its table once that has the rows of the changes before it,
+ * and begins once the index thread has read their texts. Whatever a thread does not answer, the main thread does.
  */
 export class RecallPool implements TableWatcher {
   readonly #host: PoolHost;
   readonly #workers = new Set<Worker>();
   #waiting: Job[] = [];
+  /** The jobs that `advance` is looking at are not among those that wait. */
+  #isAdvancing = false;
   #tick = 0;
   #startsFromTick = 0;
 
@@ -98,13 +100,13 @@ export class RecallPool implements TableWatcher {
     table.watcher = this;
     const job: Job = {
       request,
-      after: table.accepted,
       staysHere,
       isRevoked: false,
       worker: undefined,
       revoke: () => {
-        job.isRevoked = true;
+        job.isRevoked = job.staysHere = true;
         this.#interrupt(job.worker);
+        this.#host.wake();
       },
     };
     const place = this.#place(job);
@@ -119,17 +121,18 @@ export class RecallPool implements TableWatcher {
     if (this.#waiting.length === 0) return;
     const waiting = this.#waiting;
     this.#waiting = [];
-    for (const job of waiting) job.request.table.leave(job);
+    this.#isAdvancing = true;
     let answersLeft = Number(mayAnswer);
     const left = waiting.filter((job) => {
       const { request } = job;
-      if (!request.inTime() || request.table.isReleased) return void request.resolve(undefined);
+      if (!request.inTime() || request.table.isReleased) return void this.#finish(job, undefined);
       const place = this.#place(job);
       if (place === 'thread' || place === 'later') return place === 'later';
       if (answersLeft-- > 0) return void this.#answerHere(job);
       this.#host.wake();
       return true;
     });
+    this.#isAdvancing = false;
     this.#waiting = [...this.#waiting, ...left];
   }
 
@@ -161,8 +164,9 @@ export class RecallPool implements TableWatcher {
     }
   }
 
+  /** Must also be called when the index thread has answered. */
   applied(): void {
-    if (this.#waiting.length > 0) this.#host.wake();
+    if (this.#waiting.length > 0 || this.#isAdvancing) this.#host.wake();
   }
 
   released(table: GuardedTable): void {
@@ -173,12 +177,9 @@ export class RecallPool implements TableWatcher {
   /** Sends the job to a thread, or says what else is to happen. */
   #place(job: Job): 'thread' | 'here' | 'later' | 'here-or-later' {
     const { table, task } = job.request;
-    if (table.applied < job.after) {
-      if (this.#isOnThread(table)) return 'later';
-      // Another reader, such as one that writes the table to a file, may take seconds.
-      table.forReading();
-    }
-    // The caller searches in the moment when it has caught up, which steady writes could hide from this pool.
+    if (!table.isReleased && !table.enter(job)) return 'later';
+    if (this.#waitsForTexts(job)) return 'later';
+    // The caller searches in the moment when the main thread has caught up, which steady writes could hide from this pool.
     if (table.asApplied.isBehind) return 'here';
     const hasVector = task.cue.embedding !== undefined;
     if (job.staysHere || table.isReleased || (hasVector && !this.#host.sharesVectors(table))) return 'here';
@@ -189,9 +190,12 @@ export class RecallPool implements TableWatcher {
     return this.#send(job, worker) ? 'thread' : 'here';
   }
 
-  #isOnThread(table: GuardedTable): boolean {
-    for (const { jobs } of this.#workers) if (jobs.some(({ request }) => request.table === table)) return true;
-    return false;
+  /** A job that was revoked reads a short backlog itself. */
+  #waitsForTexts({ request, isRevoked }: Job): boolean {
+    if (request.table.isReleased) return false;
+    const table = request.table.asApplied;
+    request.readTexts();
+    return table.isLent && (table.isBehind || !isRevoked);
   }
 
   /** Undefined while none is ready. Starts another one if all are busy. */
@@ -233,10 +237,8 @@ export class RecallPool implements TableWatcher {
     if (!table.asApplied.isShared && !this.#host.hasRoom()) return false;
     try {
       table.share();
-      table.enter(job);
       worker.send(table, task, this.#tick);
     } catch (error) {
-      table.leave(job);
       this.#end(worker);
       this.#pauseAfter(error);
       return false;
@@ -246,14 +248,23 @@ export class RecallPool implements TableWatcher {
     return true;
   }
 
-  #answerHere({ request, after }: Job): void {
-    const { table, task } = request;
+  /** Beyond `waitingMax`, the job may not have had its turn. */
+  #answerHere(job: Job): void {
+    const { table, task } = job.request;
     try {
-      const read = table.applied < after ? table.forReading() : table.asApplied;
-      request.resolve(table.isReleased || read.isBehind ? undefined : perform(read, task));
+      const read = table.enter(job) ? table.asApplied : table.forReading();
+      const isBehind = read.isBehind && !read.isLent;
+      if (!table.isReleased && !isBehind) read.readTexts();
+      job.request.resolve(table.isReleased || isBehind ? undefined : perform(read, task));
     } catch (error) {
-      request.reject(error);
+      job.request.reject(error);
     }
+    table.leave(job);
+  }
+
+  #finish(job: Job, answer: RecallResult | undefined): void {
+    job.request.resolve(answer);
+    job.request.table.leave(job);
   }
 
   #answered(worker: Worker, answer: JobAnswer): void {
@@ -264,8 +275,7 @@ export class RecallPool implements TableWatcher {
     // An answer may have been on its way when the job was revoked.
     const isOutdated = job.isRevoked && answer?.hits.some(({ id }) => !table.has(id)) === true;
     if (answer === undefined || isOutdated) this.#waiting.unshift(job);
-    else job.request.resolve(answer);
-    table.leave(job);
+    else this.#finish(job, answer);
     this.advance(false);
   }
 
@@ -285,7 +295,7 @@ export class RecallPool implements TableWatcher {
     this.#host.onFailure(error);
   }
 
-  /** Its jobs remain readers until `advance`, so no table changes within this call. */
+  /** Its jobs remain readers, so no table changes within this call. */
   #end(worker: Worker): void {
     if (!this.#workers.delete(worker)) return;
     void worker.thread.end();

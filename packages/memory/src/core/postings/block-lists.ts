@@ -12,8 +12,8 @@ const [addressAt, fillAt, blockWords] = [1, 2, 3];
 export type RunVisitor = (words: Uint32Array, from: number, to: number) => void;
 
 /**
- * Long posting lists, in blocks that each hold one range of ordinals. A removal searches one block, so its cost does not grow
- * with the list. The postings within a block have no order.
+ * Long posting lists, in blocks that each hold one range of ordinals. So a search reads the columns of nearby memories
+ * together, however often ordinals were reused. The postings within a block have no order.
  *
  * A list is the address of its directory, which a change may move. That has twice the number of blocks plus 1, and then the
  * blocks from the highest range down. Two neighbours together fill more than half a block, so the directory fits into a slice.
@@ -42,24 +42,7 @@ export class BlockLists {
     const address = directory[at + addressAt]!;
     const fill = ++directory[at + fillAt]!;
     this.#slices.pageOf(address)[offsetOf(address) + fill - 1] = posting;
-    return fill < blockMax ? list : this.#divide(list, at, 1, at === first ? blockFill : blockMax / 2);
-  }
-
-  /** Undefined if the list does not have the memory. It must have another one. */
-  remove(list: number, ordinal: number): number | undefined {
-    const directory = this.#slices.pageOf(list);
-    const first = offsetOf(list) + 1;
-    const at = blockOf(directory, first, (ordinal << 8) >>> 0);
-    const words = this.#slices.pageOf(directory[at + addressAt]!);
-    let place = offsetOf(directory[at + addressAt]!);
-    const end = place + directory[at + fillAt]!;
-    while (place < end && words[place]! >>> 8 !== ordinal) place++;
-    if (place === end) return undefined;
-    words[place] = words[end - 1]!;
-    const fill = --directory[at + fillAt]!;
-    const joins = (other: number): boolean => fill === 0 || fill + directory[other + fillAt]! <= blockMax / 2;
-    if (at > first && joins(at - blockWords)) return this.#divide(list, at - blockWords, 2, blockMax);
-    return directory[at] !== 0 && joins(at + blockWords) ? this.#divide(list, at, 2, blockMax) : list;
+    return fill < blockMax ? list : this.#divide(list, at, at === first ? blockFill : blockMax / 2);
   }
 
   /** @param isGone 1 for each ordinal to remove. At least one posting must remain. */
@@ -107,18 +90,14 @@ export class BlockLists {
     return end - first;
   }
 
-  /** Replaces `count` blocks, from the one at this place of the directory's page, by blocks of `fill` postings. */
-  #divide(list: number, at: number, count: number, fill: number): number {
+  /** Replaces the block at this place of the directory's page by blocks of `fill` postings. */
+  #divide(list: number, at: number, fill: number): number {
     const blocks = this.#takeDirectory(list);
     const number = (at - offsetOf(list) - 1) / blockWords;
-    const old = blocks.slice(number, number + count);
-    let length = 0;
-    for (const [, address, used] of old) {
-      divided.set(this.#slices.pageOf(address).subarray(offsetOf(address), offsetOf(address) + used), length);
-      this.#slices.free(address, blockClass);
-      length += used;
-    }
-    blocks.splice(number, count, ...this.#blocksOf(sorted(divided.subarray(0, length)), old.at(-1)![0], fill));
+    const [low, address] = blocks[number]!;
+    divided.set(this.#slices.pageOf(address).subarray(offsetOf(address), offsetOf(address) + blockMax));
+    this.#slices.free(address, blockClass);
+    blocks.splice(number, 1, ...this.#blocksOf(sorted(divided), low, fill));
     return this.#directoryOf(blocks);
   }
 

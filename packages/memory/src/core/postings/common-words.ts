@@ -3,7 +3,7 @@ import { rangeSize, type CountColumn } from './count-column.js';
 import type { CueDates } from '../ranking/date-match.js';
 import { grown } from '../growable.js';
 import type { Bar } from '../ranking/late-matches.js';
-import type { MemoryTable } from '../memory-table.js';
+import type { MemoryTable } from '../table/memory-table.js';
 import type { ResolvedRecallTuning } from '../options.js';
 import { estimateRanges, type WeighedCounts } from './range-estimates.js';
 import { noRange, rangeClasses, RangeOrder } from './range-order.js';

@@ -1,5 +1,5 @@
 import { longer, zeros } from '../growable.js';
-import type { ImagePart, ImageReader, ImageWriter } from '../table-image.js';
+import type { ImagePart, ImageReader, ImageWriter } from '../table/table-image.js';
 
 /** Ordinals are divided into ranges of this size. */
 const rangeBits = 4;
@@ -16,7 +16,7 @@ export const rangeSize = 1 << rangeBits;
 export class CountColumn implements ImagePart {
   /** Complete ranges. Memories beyond the end do not contain the term. */
   counts: Uint8Array;
-  /** 0 if no memory of the range contains the term. */
+  /** 0 only if no memory of the range contains the term. */
   most: Uint8Array;
   /** At most 255, also for longer memories. */
   words: Uint8Array;
@@ -37,10 +37,14 @@ export class CountColumn implements ImagePart {
     this.#raiseBound(range, count, words);
   }
 
-  /** Also calculates the bound of the range again, from the lengths of the other memories. */
+  /** If the memory may have set the bound of the range, that is calculated again from the lengths of the others. */
   remove(ordinal: number, wordCount: (ordinal: number) => number): void {
     const range = ordinal >> rangeBits;
+    const count = this.counts[ordinal]!;
+    const most = this.most[range]!;
     this.counts[ordinal] = 0;
+    const hasMost = count === most && most > 1;
+    if (!hasMost && Math.min(wordCount(ordinal), 255) * most >= (this.words[range]! + 1) * count) return;
     this.most[range] = 0;
     const from = range << rangeBits;
     for (let other = from; other < from + rangeSize; other++) {

@@ -3,7 +3,7 @@ import type { CommonWords } from './common-words.js';
 import type { CueDates } from '../ranking/date-match.js';
 import type { Bar } from '../ranking/late-matches.js';
 import { noEntry, type ListedPostings } from './listed-postings.js';
-import type { MemoryTable } from '../memory-table.js';
+import type { MemoryTable } from '../table/memory-table.js';
 import type { ResolvedRecallTuning } from '../options.js';
 import { countIn, ordinalIn } from './postings.js';
 import type { Lengths } from './range-estimates.js';

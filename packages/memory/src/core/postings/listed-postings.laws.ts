@@ -4,7 +4,7 @@ import { cases } from '../../../../../tools/testing/test-tier.js';
 import { Random } from '@engram/kernel';
 import { memoryWith } from '../../../test/memory-fixtures.js';
 import { ListedPostings, noEntry } from './listed-postings.js';
-import { MemoryTable } from '../memory-table.js';
+import { MemoryTable } from '../table/memory-table.js';
 import { countIn, ordinalIn } from './postings.js';
 
 const words = ['tea', 'cat', 'dog', 'boat', 'rain', 'garden'];

@@ -1,5 +1,5 @@
 import { ListKernels } from './list-kernels.js';
-import type { MemoryTable } from '../memory-table.js';
+import type { MemoryTable } from '../table/memory-table.js';
 
 /** The end of a chain. Entries are numbered from 1. */
 export const noEntry = 0;

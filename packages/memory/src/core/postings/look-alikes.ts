@@ -1,5 +1,5 @@
 import type { Letters, StringTable } from './string-table.js';
-import type { ImagePart, ImageReader, ImageWriter } from '../table-image.js';
+import type { ImagePart, ImageReader, ImageWriter } from '../table/table-image.js';
 import { TermChains } from './term-chains.js';
 import { mayBeHash } from '../text/word-term.js';
 

@@ -9,62 +9,108 @@ import { rangeSize } from './count-column.js';
 import { defaultRecallTuning } from '../options.js';
 import { columnHoldersMin, countIn, ordinalIn, packPosting, Postings, termCountMax } from './postings.js';
 import { Slices } from './slices.js';
+import { imageOf, readImage } from '../table/table-image.js';
 
 const tenWords = (): number => 10;
 const listsOnly = (slices = new Slices()): Postings => new Postings(slices, tenWords, Infinity);
 const termOf = (postings: Postings, term: number): number[] => [...postings.of(term)].sort((a, b) => a - b);
 
-test('postings have what was added and not removed, in any order of the operations', async () => {
-  const step = fc.record({
-    term: fc.nat(3),
-    ordinal: fc.nat(60),
-    count: fc.integer({ min: 1, max: 4 }),
-    remove: fc.boolean(),
-  });
-  await fc.assert(
-    fc.property(
-      fc.array(step, { maxLength: 400, size: 'max' }),
-      fc.constantFrom(1, 10, Infinity),
-      (steps, holdersMin) => {
-        const postings = new Postings(new Slices(), tenWords, holdersMin);
-        const model = new Map<number, Map<number, number>>();
-        for (const { term, ordinal, count, remove } of steps) {
-          const held = model.get(term) ?? new Map<number, number>();
-          model.set(term, held);
-          if (remove && held.delete(ordinal)) postings.remove(term, ordinal);
-          else if (!remove && !held.has(ordinal)) {
-            held.set(ordinal, count);
-            postings.append(term, packPosting(ordinal, count), 10);
+function remove(postings: Postings, ordinal: number, terms: Iterable<number> = [0]): void {
+  postings.marks.add(ordinal);
+  for (const term of terms) postings.remove(term, ordinal);
+}
+
+/** Returns the ordinals that are free now. */
+function sweep(postings: Postings): number[] {
+  const freed: number[] = [];
+  while (!postings.sweepSome());
+  postings.marks.clear((ordinal) => freed.push(ordinal));
+  return freed;
+}
+
+function copyOf(slices: Slices, postings: Postings, holdersMin: number): [Slices, Postings] {
+  const ownSlices = new Slices();
+  const own = new Postings(ownSlices, tenWords, holdersMin);
+  readImage(ownSlices, structuredClone(imageOf(slices)));
+  readImage(own, structuredClone(imageOf(postings)));
+  return [ownSlices, own];
+}
+
+test.each(
+  [
+    { forms: 'chains and columns', countMax: 12, stepsMax: 60, holders: [1, 10, Infinity], runs: 200 },
+    { forms: 'blocks too @slow', countMax: 6_000, stepsMax: 14, holders: [1_000, 5_000, Infinity], runs: 60 },
+  ].map((each) => [each.forms, each] as const),
+)(
+  'postings have what was added and not removed, through marks, sweeps and images of %s',
+  async (_, { countMax, stepsMax, holders, runs }) => {
+    const step = fc.record({
+      kind: fc.constantFrom('add', 'add', 'add', 'remove', 'remove', 'remove-unread', 'sweep', 'image'),
+      count: fc.noBias(fc.integer({ min: 1, max: countMax })),
+      terms: fc.subarray([0, 1, 2, 3]),
+      stride: fc.constantFrom(1, 2, 7),
+    });
+    const steps = fc.array(step, { minLength: stepsMax / 2, maxLength: stepsMax });
+    await fc.assert(
+      fc.property(steps, fc.constantFrom(...holders), (list, holdersMin) => {
+        let slices = new Slices();
+        let postings = new Postings(slices, tenWords, holdersMin);
+        const termsOf = new Map<number, number[]>();
+        const [marked, free]: number[][] = [[], []];
+        const postingOf = (ordinal: number): number => packPosting(ordinal, 1 + (ordinal % 3));
+        for (const { kind, count, terms, stride } of list) {
+          if (kind === 'add') {
+            for (let left = count; left > 0; left--) {
+              const ordinal = free.pop() ?? termsOf.size + marked.length;
+              termsOf.set(ordinal, terms);
+              for (const term of terms) postings.append(term, postingOf(ordinal), 10);
+            }
+          } else if (kind === 'sweep') {
+            const freed = sweep(postings);
+            deepStrictEqual(
+              freed,
+              marked.splice(0).sort((a, b) => b - a),
+            );
+            free.push(...freed);
+          } else if (kind === 'image') [slices, postings] = copyOf(slices, postings, holdersMin);
+          else {
+            const gone = [...termsOf.keys()].filter((_, at) => at % stride === 0).slice(0, count);
+            for (const ordinal of gone) remove(postings, ordinal, kind === 'remove' ? termsOf.get(ordinal) : []);
+            for (const term of kind === 'remove' ? [] : [0, 1, 2, 3])
+              if (postings.count(term) > 0) postings.removeAll(term, gone);
+            for (const ordinal of gone) termsOf.delete(ordinal);
+            marked.push(...gone);
+          }
+          for (const term of [0, 1, 2, 3]) {
+            const held = [...termsOf.keys()].filter((ordinal) => termsOf.get(ordinal)!.includes(term));
+            strictEqual(postings.count(term), held.length);
+            deepStrictEqual(postings.of(term).toSorted(), Uint32Array.from(held.map(postingOf)).sort());
+            if (marked.length === 0 || held.length === 0) strictEqual(postings.length(term), held.length);
           }
         }
-        for (const [term, held] of model) {
-          expect(postings.count(term)).toBe(held.size);
-          expect(termOf(postings, term)).toEqual(
-            [...held].sort(([a], [b]) => a - b).map(([ordinal, count]) => packPosting(ordinal, count)),
-          );
-        }
-      },
-    ),
-    { numRuns: cases(200) },
-  );
-});
+      }),
+      { numRuns: cases(runs) },
+    );
+  },
+);
 
 test('no memory gives a common term more weight than the bound of its range', async () => {
   const count = fc.oneof(fc.integer({ min: 1, max: 5 }), fc.integer({ min: 1, max: termCountMax }));
   const words = fc.oneof(fc.nat(20), fc.nat(9_000));
-  const step = fc.record({ ordinal: fc.nat(40), count, words, remove: fc.boolean() });
+  const step = fc.record({ ordinal: fc.nat(40), count, words, removes: fc.boolean() });
   await fc.assert(
     fc.property(fc.array(step, { maxLength: 150, size: 'max' }), fc.integer({ min: 1, max: 300 }), (steps, mean) => {
       const lengths = new Map<number, number>();
       const postings = new Postings(new Slices(), (ordinal) => lengths.get(ordinal)!, 1);
       const weight = (times: number, length: number): number =>
         times / (times + lengthFactor(defaultRecallTuning, length, mean));
-      for (const { ordinal, count, words, remove } of steps) {
+      for (const { ordinal, count, words, removes } of steps) {
         if (!lengths.has(ordinal)) {
           lengths.set(ordinal, words);
           postings.append(0, packPosting(ordinal, count), words);
-        } else if (remove) {
-          postings.remove(0, ordinal);
+        } else if (removes) {
+          remove(postings, ordinal);
+          sweep(postings);
           lengths.delete(ordinal);
         }
         const column = postings.column(0);
@@ -87,10 +133,11 @@ test('long lists keep every posting while they grow beyond the largest slice and
   for (let ordinal = 0; ordinal < many; ordinal++) postings.append(0, packPosting(ordinal, 1), 10);
   expect(termOf(postings, 0)).toEqual(Array.from({ length: many }, (_, ordinal) => packPosting(ordinal, 1)));
   const { bytes } = slices;
-  for (let ordinal = 0; ordinal < many; ordinal++) if (ordinal % 1_000 !== 7) postings.remove(0, ordinal);
+  for (let ordinal = 0; ordinal < many; ordinal++) if (ordinal % 1_000 !== 7) remove(postings, ordinal);
   expect(termOf(postings, 0)).toEqual(Array.from({ length: 30 }, (_, i) => packPosting(i * 1_000 + 7, 1)));
-  for (let i = 0; i < 30; i++) postings.remove(0, i * 1_000 + 7);
+  for (let i = 0; i < 30; i++) remove(postings, i * 1_000 + 7);
   expect(termOf(postings, 0)).toEqual([]);
+  sweep(postings);
   for (let ordinal = 0; ordinal < many; ordinal++) postings.append(1, packPosting(ordinal, 1), 10);
   expect(slices.bytes).toBe(bytes);
 });
@@ -115,12 +162,13 @@ test('a count stops at the maximum that a posting can store', () => {
   expect(packPosting(2 ** 24 - 1, 255)).toBe(2 ** 32 - 1);
 });
 
-test('removing a missing posting changes nothing', () => {
+test('a search for memories that a term does not have changes nothing', () => {
   for (const holdersMin of [1, Infinity]) {
     const postings = new Postings(new Slices(), tenWords, holdersMin);
     for (const ordinal of [1, 2, 3]) postings.append(0, packPosting(ordinal, 1), 10);
-    expect([postings.remove(0, 4), postings.remove(7, 1), postings.remove(0, 2)]).toEqual([false, false, true]);
-    expect([...postings.of(0)].sort()).toEqual([packPosting(1, 1), packPosting(3, 1)]);
+    for (const ordinal of [2, 400]) postings.marks.add(ordinal);
+    postings.removeAll(0, [2, 400]);
+    expect([postings.count(0), ...termOf(postings, 0)]).toEqual([2, packPosting(1, 1), packPosting(3, 1)]);
   }
 });
 
@@ -129,20 +177,21 @@ test('long lists keep every posting while ranges of ordinals are filled and empt
     from: fc.nat(20_000),
     length: fc.constantFrom(100, 3_000, 12_000),
     step: fc.constantFrom(1, -1, 7),
-    remove: fc.boolean(),
+    removes: fc.boolean(),
   });
   const ranges = fc.array(range, { minLength: 8, maxLength: 12 });
   await fc.assert(
     fc.property(ranges, fc.constantFrom(0, 2 ** 23 - 10_000), (changes, first) => {
       const postings = listsOnly();
       const held = new Set<number>();
-      for (const { from, length, step, remove } of changes) {
+      for (const { from, length, step, removes } of changes) {
         for (let at = 0; at < length; at++) {
           const ordinal = first + ((20_000 + from + at * step) % 20_000);
           const posting = packPosting(ordinal, 1 + (ordinal % 3));
-          if (remove) deepStrictEqual(postings.remove(0, ordinal), held.delete(posting));
-          else if (!held.has(posting) && held.add(posting)) postings.append(0, posting, 10);
+          if (removes && held.delete(posting)) remove(postings, ordinal);
+          else if (!removes && !held.has(posting) && held.add(posting)) postings.append(0, posting, 10);
         }
+        sweep(postings);
         deepStrictEqual(postings.of(0).toSorted(), Uint32Array.from(held).sort());
       }
     }),
@@ -165,9 +214,11 @@ test('a long list keeps its postings while its blocks are made, split, joined an
     for (let ordinal = from; ordinal < to; ordinal += step) {
       const posting = packPosting(ordinal, 1 + (ordinal % 3));
       if (adds) postings.append(0, posting, 10);
-      else strictEqual(postings.remove(0, ordinal), held[ordinal] !== 0);
+      else if (held[ordinal] !== 0) remove(postings, ordinal);
       held[ordinal] = adds ? posting : 0;
     }
+    deepStrictEqual(postings.of(0).toSorted(), held.filter(Boolean));
+    sweep(postings);
     deepStrictEqual(postings.of(0).toSorted(), held.filter(Boolean));
   }
 });
@@ -185,7 +236,9 @@ test('a long list loses many memories at once, and then takes them again', async
         for (let at = from; at < from + length; at++) if (at % spares !== 0) isGone[at % size] = 1;
       const gone = [...isGone.keys()].filter((ordinal) => isGone[ordinal] === 1);
 
-      postings.removeAll(0, gone, isGone);
+      for (const ordinal of gone) postings.marks.add(ordinal);
+      postings.removeAll(0, gone);
+      sweep(postings);
 
       deepStrictEqual(
         postings.of(0).toSorted(),
@@ -193,10 +246,6 @@ test('a long list loses many memories at once, and then takes them again', async
       );
       for (const ordinal of gone) postings.append(0, all[ordinal]!, 10);
       deepStrictEqual(postings.of(0).toSorted(), all);
-      strictEqual(
-        all.every((_, ordinal) => ordinal % 7 !== 0 || postings.remove(0, ordinal)),
-        true,
-      );
     }),
     { numRuns: cases(20) },
   );
@@ -217,24 +266,20 @@ test.each([
   expect(fills).toEqual(range.fills);
 });
 
-test('a full block is split, two that fill half a block are joined, and a freed list leaves its room to the next', () => {
+test('a full block is split, and a freed list leaves its room to the next', () => {
   const slices = new Slices();
   const lists = new BlockLists(slices);
   const even = new Uint32Array(3_850).map((_, at) => packPosting(2 * at, 1));
   let list = lists.create(even.toReversed());
-  const fillsAfter = (change: 'add' | 'remove', from: number, count: number): number[] => {
-    for (let ordinal = from; ordinal < from + 2 * count; ordinal += 2)
-      list = change === 'add' ? lists.add(list, packPosting(ordinal, 1)) : lists.remove(list, ordinal)!;
+  const fillsAfter = (from: number, count: number): number[] => {
+    for (let ordinal = from; ordinal < from + 2 * count; ordinal += 2) list = lists.add(list, packPosting(ordinal, 1));
     const fills: number[] = [];
     lists.eachRun(list, (_, start, end) => fills.unshift(end - start));
     return fills;
   };
-  expect(fillsAfter('add', 3_841, 127)).toEqual([1_920, 2_047, 10]);
-  expect(fillsAfter('add', 4_095, 1)).toEqual([1_920, 1_024, 1_024, 10]);
-  expect(fillsAfter('remove', 7_000, 9)).toEqual([1_920, 1_024, 1_015, 10]);
-  expect(fillsAfter('remove', 7_018, 1)).toEqual([1_920, 1_024, 1_024]);
-  expect(fillsAfter('add', 8_000, 1_024)).toEqual([1_920, 1_024, 1_920, 128]);
-  expect(fillsAfter('remove', 9_792, 128)).toEqual([1_920, 1_024, 1_920]);
+  expect(fillsAfter(3_841, 127)).toEqual([1_920, 2_047, 10]);
+  expect(fillsAfter(4_095, 1)).toEqual([1_920, 1_024, 1_024, 10]);
+  expect(fillsAfter(8_000, 2_038)).toEqual([1_920, 1_024, 1_024, 1_920, 128]);
   const { bytes } = slices;
   for (let round = 0; round < 20; round++) {
     lists.free(list);

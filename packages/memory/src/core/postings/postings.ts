@@ -2,9 +2,10 @@ import { BlockLists, type RunVisitor } from './block-lists.js';
 import { CountColumn } from './count-column.js';
 import { FreeNumbers } from '../free-numbers.js';
 import { grown, isShared, rowsAtFirst } from '../growable.js';
+import { Marks } from './marks.js';
 import type { OrdinalSet } from '../ordinal-set.js';
 import { offsetOf, type Slices } from './slices.js';
-import type { ImagePart, ImageReader, ImageWriter } from '../table-image.js';
+import type { ImagePart, ImageReader, ImageWriter } from '../table/table-image.js';
 
 /**
  * A posting is one 32-bit word: the ordinal of the memory in the upper 24 bits, the count of the term in that memory,
@@ -38,24 +39,28 @@ export const columnHoldersMin = 1_000;
 const columnShare = 1 / 8;
 /** It gets a list again if less than this share of its column is in use. */
 const listShare = 1 / 32;
+/** A step of a sweep reads about so many postings, and each list counts as a few. */
+const sweep = { postingsPerStep: 131_072, postingsPerList: 64 } as const;
 
 /**
  * For each term, the memories that contain it. The postings of a term are stored in a chain of slices that double in
  * size (2, 4, 8 … 2048 words), so a rare term needs only 8 bytes. The
- * first word of a slice is the address of the previous slice. The order of postings carries no meaning: when one is
- * removed, the last one moves into its place.
+ * first word of a slice is the address of the previous slice. The order of postings carries no meaning.
  *
  * A frequent term has one of the `BlockLists`, which takes little more than its postings. A common term has a `CountColumn` instead,
  * which recalls can search without reading all of it.
+ *
+ * A removal lowers the count of a term, and leaves a marked posting in its list. A sweep takes many of them out in one pass.
  */
 export class Postings implements ImagePart {
+  readonly marks = new Marks();
   readonly #slices: Slices;
   readonly #blocks: BlockLists;
   readonly #wordCount: (ordinal: number) => number;
   readonly #holdersMin: number;
   /**
-   * Two words per term, next to each other because they are read together: the number of memories that contain the
-   * term, and the address of its newest slice or its directory, 0 if there is none. Addresses of slices are even. For a term with a
+   * Two words per term, next to each other because they are read together: the number of its postings, marked ones
+   * included, and the address of its newest slice or its directory, 0 if there is none. Addresses of slices are even. For a term with a
    * column, the second word is odd: twice the number of the column, plus 1.
    */
   #heads = new Uint32Array(2 * rowsAtFirst);
@@ -80,6 +85,11 @@ export class Postings implements ImagePart {
 
   /** Exact number of memories that contain the term. */
   count(term: number): number {
+    return this.length(term) - this.marks.postingsOf(term);
+  }
+
+  /** `count`, and the marked postings. */
+  length(term: number): number {
     return this.#heads[2 * term] ?? 0;
   }
 
@@ -87,6 +97,7 @@ export class Postings implements ImagePart {
   append(term: number, posting: number, words: number): void {
     const head = 2 * term;
     if (head >= this.#heads.length) this.#heads = grown(this.#heads, head + 2);
+    this.marks.cover(ordinalIn(posting));
     const heads = this.#heads;
     const count = heads[head]! + 1;
     let tail = heads[head + 1]!;
@@ -108,7 +119,8 @@ export class Postings implements ImagePart {
     const fill = newestFill(count, sliceClass);
     if (hasBlocks ? count % columnStep === 0 : fill === 1) {
       this.#ordinalsEnd = Math.max(this.#ordinalsEnd, ordinalIn(posting) + 1);
-      if (count >= this.#holdersMin && count > columnShare * this.#ordinalsEnd) {
+      const holders = count - this.marks.postingsOf(term);
+      if (holders >= this.#holdersMin && holders > columnShare * this.#ordinalsEnd) {
         this.#toColumn(term);
         return this.append(term, posting, words);
       }
@@ -127,75 +139,59 @@ export class Postings implements ImagePart {
     heads[head] = count;
   }
 
-  /** Removes the memory from the postings of the term. Returns false if it is not there. */
-  remove(term: number, ordinal: number): boolean {
-    const heads = this.#heads;
-    const head = 2 * term;
-    const count = heads[head] ?? 0;
-    const tail = heads[head + 1] ?? 0;
-    if (isColumn(tail)) return this.#removeFromColumn(term, ordinal);
-    if (count === 0) return false;
-    if (this.#hasBlocks(count, tail)) return this.#removeFromBlocks(term, ordinal);
-    const sliceClass = newestClass(count);
-    const fill = newestFill(count, sliceClass);
-    const last = this.#slices.pageOf(tail)[offsetOf(tail) + fill]!;
-    if (!this.#replace(term, ordinal, last)) return false;
-    heads[head] = count - 1;
-    if (fill > 1) return true;
-    heads[head + 1] = this.#slices.pageOf(tail)[offsetOf(tail)]!;
-    this.#slices.free(tail, sliceClass);
-    return true;
+  /** Removes a memory from a term that it contains. The memory must be among the `marks`. */
+  remove(term: number, ordinal: number): void {
+    if (isColumn(this.#heads[2 * term + 1]!)) this.#removeFromColumn(term, ordinal);
+    else if (this.count(term) === 1) this.#freeList(term);
+    else this.marks.setPostingsOf(term, this.marks.postingsOf(term) + 1);
   }
 
-  /**
-   * Removes many memories from the postings of a term, in one pass over a list.
-   *
-   * @param isGone 1 for each of `ordinals`, and 0 for all other memories.
-   */
-  removeAll(term: number, ordinals: readonly number[], isGone: Uint8Array): void {
-    for (let at = 0; at < ordinals.length && this.column(term) !== undefined; at++) this.remove(term, ordinals[at]!);
+  /** The same for memories that may not contain the term. It reads a list once. */
+  removeAll(term: number, ordinals: readonly number[]): void {
+    for (let at = 0; at < ordinals.length && this.column(term) !== undefined; at++)
+      if (this.column(term)!.count(ordinals[at]!) !== 0) this.#removeFromColumn(term, ordinals[at]!);
     if (this.column(term) !== undefined) return;
-    let gone = 0;
+    const { flags } = this.marks;
+    let marked = 0;
     this.eachRun(term, (words, from, to) => {
       let found = 0;
-      for (let i = from; i < to; i++) found += isGone[ordinalIn(words[i]!)]!;
-      gone += found;
+      for (let i = from; i < to; i++) found += flags[ordinalIn(words[i]!)]!;
+      marked += found;
     });
-    if (gone === 0) return;
-    const head = 2 * term;
-    const left = this.count(term) - gone;
-    if (this.#hasBlocks(left, this.#heads[head + 1]!)) {
-      this.#heads[head + 1] = this.#blocks.removeAll(this.#heads[head + 1]!, isGone);
-      this.#heads[head] = left;
-      return;
+    if (marked === this.length(term)) this.#freeList(term);
+    else this.marks.setPostingsOf(term, marked);
+  }
+
+  /** Takes the marked postings out of some lists. Returns whether all are gone. No removal may be under way. */
+  sweepSome(): boolean {
+    for (let read = 0; read < sweep.postingsPerStep; read += sweep.postingsPerList) {
+      const term = this.marks.takeTerm();
+      if (term === undefined) return true;
+      read += this.length(term);
+      this.#sweep(term);
     }
-    const postings = this.of(term).slice();
-    this.#freeList(term);
-    this.#heads[head] = 0;
-    for (const posting of postings)
-      if (isGone[ordinalIn(posting)] === 0) this.append(term, posting, this.#wordCount(ordinalIn(posting)));
+    return false;
   }
 
   /**
-   * The postings of a term, in no particular order; none for an undefined term. Valid until the next call. A copy,
-   * because a loop over one array is several times as fast as a function call for each posting.
+   * The postings of a term without the marked ones, in no particular order; none for an undefined term. Valid until the next call.
+   * A copy, because a loop over one array is several times as fast as a function call for each posting.
    */
   of(term: number | undefined): Uint32Array {
-    const count = term === undefined ? 0 : this.count(term);
-    copied = grown(copied, count);
-    if (count === 0) return copied.subarray(0, 0);
+    const length = term === undefined ? 0 : this.length(term);
+    if (term === undefined || length === 0) return copied.subarray(0, 0);
+    const column = this.column(term);
+    if (column === undefined && this.marks.postingsOf(term) === 0) return this.#withMarked(term);
+    copied = grown(copied, length);
     let next = 0;
-    const column = this.column(term!);
     if (column === undefined) {
-      this.eachRun(term!, (words, from, to) => {
-        for (let i = from; i < to; i++) copied[next++] = words[i]!;
-      });
+      this.eachRun(term, (words, from, to) => (next = copyUnflagged(words, from, to, this.marks.flags, next)));
     } else {
-      for (let ordinal = 0; next < count; ordinal++) {
+      for (let ordinal = 0; next < length; ordinal++) {
         if (column.counts[ordinal] !== 0) copied[next++] = packPosting(ordinal, column.counts[ordinal]!);
       }
     }
-    return copied.subarray(0, count);
+    return copied.subarray(0, next);
   }
 
   /** Like `of`, for only these memories. */
@@ -204,7 +200,8 @@ export class Postings implements ImagePart {
     copied = grown(copied, ordinals.length);
     let next = 0;
     const column = this.column(term);
-    if (column === undefined) this.eachRun(term, (words, from, to) => (next = copyMarked(words, from, to, bits, next)));
+    if (column === undefined)
+      this.eachRun(term, (words, from, to) => (next = copyMembers(words, from, to, bits, next)));
     else
       for (let at = 0; at < ordinals.length; at++) {
         const count = column.count(ordinals[at]!);
@@ -214,13 +211,14 @@ export class Postings implements ImagePart {
   }
 
   get bytes(): number {
-    return this.#columns.reduce((sum, column) => sum + column.bytes, this.#heads.byteLength);
+    return this.#columns.reduce((sum, column) => sum + column.bytes, this.#heads.byteLength + this.marks.bytes);
   }
 
   /** Without the slices. */
   writeTo(image: ImageWriter): void {
     image.addNumbers(this.#ordinalsEnd);
     image.addArrays(this.#heads);
+    this.marks.writeTo(image);
     this.#columnNumbers.writeTo(image);
     for (const column of this.#columns) column.writeTo(image);
   }
@@ -228,78 +226,90 @@ export class Postings implements ImagePart {
   readFrom(image: ImageReader): void {
     this.#ordinalsEnd = image.number();
     this.#heads = image.array(this.#heads);
+    this.marks.readFrom(image);
     this.#columnNumbers.readFrom(image);
     this.#columns.length = this.#columnNumbers.end;
     for (let at = 0; at < this.#columns.length; at++) (this.#columns[at] ??= new CountColumn()).readFrom(image);
   }
 
-  /** Writes a posting over that of a memory. Returns false if the list has none. */
-  #replace(term: number, ordinal: number, posting: number): boolean {
-    let left = this.count(term);
-    let address = this.#heads[2 * term + 1]!;
-    while (left > 0) {
-      const fill = newestFill(left, newestClass(left));
-      const words = this.#slices.pageOf(address);
-      const offset = offsetOf(address);
-      for (let i = offset + 1; i <= offset + fill; i++) {
-        if (ordinalIn(words[i]!) !== ordinal) continue;
-        words[i] = posting;
-        return true;
-      }
-      address = words[offset]!;
-      left -= fill;
+  /** `of` for a list, with the marked postings. */
+  #withMarked(term: number): Uint32Array {
+    copied = grown(copied, this.length(term));
+    let next = 0;
+    this.eachRun(term, (words, from, to) => {
+      for (let i = from; i < to; i++) copied[next++] = words[i]!;
+    });
+    return copied.subarray(0, next);
+  }
+
+  #sweep(term: number): void {
+    const head = 2 * term;
+    const left = this.count(term);
+    if (this.#hasBlocks(left, this.#heads[head + 1]!)) {
+      this.#heads[head + 1] = this.#blocks.removeAll(this.#heads[head + 1]!, this.marks.flags);
+      this.marks.setPostingsOf(term, 0);
+    } else {
+      const postings = this.of(term);
+      this.#freeList(term);
+      this.#heads[head + 1] = this.#chainOf(postings);
     }
-    return false;
+    this.#heads[head] = left;
+  }
+
+  /** Returns the address of its newest slice. */
+  #chainOf(postings: Uint32Array): number {
+    let tail = 0;
+    for (let sliceClass = 1, from = 0; from < postings.length; sliceClass++) {
+      const address = this.#slices.allocate(sliceClass);
+      const words = this.#slices.pageOf(address);
+      const to = Math.min(postings.length, heldThrough(sliceClass));
+      let at = offsetOf(address);
+      words[at++] = tail;
+      while (from < to) words[at++] = postings[from++]!;
+      tail = address;
+    }
+    return tail;
   }
 
   #hasBlocks(count: number, address: number): boolean {
     return count >= blocksMin && this.#blocks.isList(address);
   }
 
+  /** The caller sets the head of the term. */
   #toBlocks(term: number): number {
-    const postings = this.of(term);
-    this.#freeList(term);
+    const postings = this.#withMarked(term);
+    this.#freeSlices(term);
     return this.#blocks.create(postings);
   }
 
-  #removeFromBlocks(term: number, ordinal: number): boolean {
-    const head = 2 * term;
-    if (this.#heads[head] === blocksMin) {
-      const postings = this.of(term).slice();
-      this.#freeList(term);
-      this.#heads[head] = 0;
-      for (const posting of postings) this.append(term, posting, this.#wordCount(ordinalIn(posting)));
-      return this.remove(term, ordinal);
-    }
-    const list = this.#blocks.remove(this.#heads[head + 1]!, ordinal);
-    if (list === undefined) return false;
-    this.#heads[head]!--;
-    this.#heads[head + 1] = list;
-    return true;
-  }
-
-  #removeFromColumn(term: number, ordinal: number): boolean {
+  #removeFromColumn(term: number, ordinal: number): void {
     const column = this.column(term)!;
-    if (column.count(ordinal) === 0) return false;
     column.remove(ordinal, this.#wordCount);
     const left = --this.#heads[2 * term]!;
     if (left < listShare * column.counts.length) this.#toList(term);
-    return true;
   }
 
   #toColumn(term: number): void {
     const column = new CountColumn(isShared(this.#heads));
-    for (const posting of this.of(term)) {
+    const postings = this.of(term);
+    for (const posting of postings) {
       column.set(ordinalIn(posting), countIn(posting), this.#wordCount(ordinalIn(posting)));
     }
     this.#freeList(term);
     const number = this.#columnNumbers.take();
     this.#columns[number] = column;
+    this.#heads[2 * term] = postings.length;
     this.#heads[2 * term + 1] = 2 * number + 1;
   }
 
-  /** Leaves the count of the term as it is. */
+  /** Leaves the term without postings. */
   #freeList(term: number): void {
+    this.#freeSlices(term);
+    this.#heads[2 * term] = 0;
+    this.marks.setPostingsOf(term, 0);
+  }
+
+  #freeSlices(term: number): void {
     const head = 2 * term;
     if (this.#hasBlocks(this.#heads[head]!, this.#heads[head + 1]!)) {
       this.#blocks.free(this.#heads[head + 1]!);
@@ -325,9 +335,9 @@ export class Postings implements ImagePart {
     for (const posting of postings) this.append(term, posting, this.#wordCount(ordinalIn(posting)));
   }
 
-  /** Visits the postings of a list in runs: `words[from]` up to but not including `words[to]`. */
+  /** Visits the postings of a list, marked ones too, in runs: `words[from]` up to but not including `words[to]`. */
   eachRun(term: number, visit: RunVisitor): void {
-    let left = this.count(term);
+    let left = this.length(term);
     let address = this.#heads[2 * term + 1] ?? 0;
     if (this.#hasBlocks(left, address)) return this.#blocks.eachRun(address, visit);
     while (left > 0) {
@@ -349,10 +359,19 @@ function isColumn(address: number): boolean {
 let copied = new Uint32Array(64);
 
 /** Adds the postings of a run whose memories have their bit set to `copied`. Returns its new length. */
-function copyMarked(words: Uint32Array, from: number, to: number, bits: Int32Array, length: number): number {
+function copyMembers(words: Uint32Array, from: number, to: number, bits: Int32Array, length: number): number {
   for (let at = from; at < to; at++) {
     const ordinal = words[at]! >>> 8;
     if ((bits[ordinal >>> 5]! & (1 << ordinal)) !== 0) copied[length++] = words[at]!;
+  }
+  return length;
+}
+
+/** Adds those whose memories have no flag. A branch would be mispredicted at each of the others. */
+function copyUnflagged(words: Uint32Array, from: number, to: number, flags: Uint8Array, length: number): number {
+  for (let at = from; at < to; at++) {
+    copied[length] = words[at]!;
+    length += 1 - flags[words[at]! >>> 8]!;
   }
   return length;
 }

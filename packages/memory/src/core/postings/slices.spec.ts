@@ -53,7 +53,7 @@ test('a class out of range fails an assertion', () => {
 
 test('a heap begins small and never uses more than four times the requested memory', () => {
   const slices = new Slices();
-  expect(slices.bytes).toBe(256);
+  expect(slices.bytes).toBe(128);
   let asked = 0;
   for (let i = 0; i < 2_000; i++) {
     slices.allocate(4);
@@ -66,5 +66,5 @@ test('a slice larger than the next page gets a page of its own size', () => {
   const slices = new Slices();
   const large = slices.allocate(sliceClassMax);
   expect(slices.pageOf(large).length - offsetOf(large)).toBeGreaterThanOrEqual(2 ** sliceClassMax);
-  expect(slices.bytes).toBe(256 + 4 * 2 ** sliceClassMax);
+  expect(slices.bytes).toBe(128 + 4 * 2 ** sliceClassMax);
 });

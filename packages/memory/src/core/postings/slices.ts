@@ -1,19 +1,19 @@
 import { assert } from '@engram/kernel/internal/core';
 import { isShared, zeros } from '../growable.js';
-import type { ImagePart, ImageReader, ImageWriter } from '../table-image.js';
+import type { ImagePart, ImageReader, ImageWriter } from '../table/table-image.js';
 
 const pageBits = 16;
 export const pageWordsMax = 1 << pageBits;
 const pageMask = pageWordsMax - 1;
 /** Enough for one or two short memories: a node can have a hundred thousand spaces, most of them tiny. */
-const firstPageWords = 64;
+const firstPageWords = 32;
 
 /** Slices come in sizes 2^1 to 2^14 words; the class is the exponent. */
 export const sliceClassMax = 14;
 
 /**
  * A heap of 32-bit words, allocated in slices whose sizes are powers of two. Slices never move. Freed slices are kept
- * per size and reused first. The heap grows by pages: the first has 256 bytes, each next one twice the size, up to
+ * per size and reused first. The heap grows by pages: the first has 128 bytes, each next one twice the size, up to
  * 256 KiB. So a small heap needs little memory, a large one wastes little, and growing never copies data. An address
  * is `page << 16 | offset`; 0 is not a valid address.
  */

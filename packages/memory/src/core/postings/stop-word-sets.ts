@@ -1,6 +1,6 @@
 import { stopWords } from '../text/english.js';
 import { grown } from '../growable.js';
-import type { ImagePart, ImageReader, ImageWriter } from '../table-image.js';
+import type { ImagePart, ImageReader, ImageWriter } from '../table/table-image.js';
 
 /** Number of 32-bit words per memory, with one bit for each stop word. */
 export const stopWordSetWords = Math.ceil(stopWords.length / 32);

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { cases } from '../../../../../tools/testing/test-tier.js';
-import { ImageReader, ImageWriter } from '../table-image.js';
+import { ImageReader, ImageWriter } from '../table/table-image.js';
 import { StringTable } from './string-table.js';
 
 function imageOf(table) {

@@ -1,6 +1,6 @@
 import { FreeNumbers } from '../free-numbers.js';
 import { grown, isShared, zeros } from '../growable.js';
-import type { ImagePart, ImageReader, ImageWriter } from '../table-image.js';
+import type { ImagePart, ImageReader, ImageWriter } from '../table/table-image.js';
 import { noTerm, TermChains } from './term-chains.js';
 
 /** A string, or a place in a table that can be read like one without creating it. */
@@ -57,15 +57,16 @@ export class StringTable implements ImagePart {
   /** By number, where the characters begin. 0 for a number that is not in use. */
   #starts = new Uint32Array(0);
   /** The numbers of removed strings that `add` may not use yet. */
-  #retired: number[] = [];
+  #retired = new Uint32Array(0);
+  #retiredCount = 0;
   readonly #letters = new StoredLetters();
 
   get size(): number {
-    return this.#numbers.taken - this.#retired.length;
+    return this.#numbers.taken - this.#retiredCount;
   }
 
   get retired(): number {
-    return this.#retired.length;
+    return this.#retiredCount;
   }
 
   isInUse(number: number): boolean {
@@ -131,13 +132,14 @@ export class StringTable implements ImagePart {
     this.#addGap(start, length);
     this.#charactersInUse -= headerLength + length;
     this.#starts[number] = 0;
-    if (retires) this.#retired.push(number);
-    else this.#numbers.giveBack(number);
+    if (!retires) return this.#numbers.giveBack(number);
+    this.#retired = grown(this.#retired, this.#retiredCount + 1);
+    this.#retired[this.#retiredCount++] = number;
   }
 
   reuseRetired(): void {
-    for (const number of this.#retired) this.#numbers.giveBack(number);
-    this.#retired = [];
+    for (let at = 0; at < this.#retiredCount; at++) this.#numbers.giveBack(this.#retired[at]!);
+    this.#retiredCount = 0;
   }
 
   /** Undefined for a number that is not in use. */
@@ -180,23 +182,23 @@ export class StringTable implements ImagePart {
     return this.#characters.byteLength + this.#starts.byteLength + this.#byHash.bytes;
   }
 
-  /** No number may be retired. */
   writeTo(image: ImageWriter): void {
     this.#numbers.writeTo(image);
     this.#byHash.writeTo(image);
-    image.addNumbers(this.#seed, this.#charactersEnd, this.#charactersInUse, this.#gaps?.size ?? 0);
+    image.addNumbers(this.#retiredCount, this.#seed, this.#charactersEnd, this.#charactersInUse, this.#gaps?.size ?? 0);
     for (const [length, start] of this.#gaps ?? []) image.addNumbers(length, start);
-    image.addArrays(this.#characters, this.#starts);
+    image.addArrays(this.#characters, this.#starts, this.#retired);
   }
 
   readFrom(image: ImageReader): void {
-    this.#retired = [];
     this.#numbers.readFrom(image);
     this.#byHash.readFrom(image);
+    this.#retiredCount = image.number();
     [this.#seed, this.#charactersEnd, this.#charactersInUse] = [image.number(), image.number(), image.number()];
     this.#gaps = undefined;
     for (let left = image.number(); left > 0; left--) (this.#gaps ??= new Map()).set(image.number(), image.number());
     [this.#characters, this.#starts] = [image.array(this.#characters), image.array(this.#starts)];
+    this.#retired = image.array(this.#retired);
   }
 
   #hashOf(kind: number, text: string): number {

@@ -1,6 +1,6 @@
 import { Random } from '@engram/kernel';
 import { expect, test } from 'vitest';
-import { ImageReader, ImageWriter } from '../table-image.js';
+import { ImageReader, ImageWriter } from '../table/table-image.js';
 import { noTerm, TermChains } from './term-chains.js';
 
 function imageOf(chains: TermChains) {

@@ -1,6 +1,6 @@
 import { mix32 } from '@engram/kernel/internal/core';
 import { grown, isShared, zeros } from '../growable.js';
-import type { ImagePart, ImageReader, ImageWriter } from '../table-image.js';
+import type { ImagePart, ImageReader, ImageWriter } from '../table/table-image.js';
 
 /** The end of a chain. */
 export const noTerm = -1;

@@ -1,9 +1,6 @@
 import { grown } from '../growable.js';
-import type { ImagePart, ImageReader, ImageWriter } from '../table-image.js';
+import type { ImagePart, ImageReader, ImageWriter } from '../table/table-image.js';
 import { offsetOf, sliceClassFor, type Slices } from './slices.js';
-
-/** A list takes at most 512 bytes. */
-const termsMax = 127;
 
 /** A forward index for the memories of keys, which are replaced often. They leave the postings without another analysis of their text. */
 export class TermLists implements ImagePart {
@@ -19,9 +16,7 @@ export class TermLists implements ImagePart {
     return ordinal < this.#addresses.length && this.#addresses[ordinal] !== 0;
   }
 
-  /** Ignores a list that is too long. */
   set(ordinal: number, terms: readonly number[]): void {
-    if (terms.length > termsMax) return;
     this.#addresses = grown(this.#addresses, ordinal + 1);
     const address = (this.#addresses[ordinal] = this.#slices.allocate(sliceClassFor(terms.length + 1)));
     const page = this.#slices.pageOf(address);
@@ -40,7 +35,11 @@ export class TermLists implements ImagePart {
   clear(ordinal: number): void {
     if (!this.has(ordinal)) return;
     const address = this.#addresses[ordinal]!;
-    this.#slices.free(address, sliceClassFor(this.#slices.pageOf(address)[offsetOf(address)]! + 1));
+    const page = this.#slices.pageOf(address);
+    const start = offsetOf(address);
+    const words = page[start]! + 1;
+    page.fill(0, start, start + words);
+    this.#slices.free(address, sliceClassFor(words));
     this.#addresses[ordinal] = 0;
   }
 

@@ -1,7 +1,7 @@
 import { LookAlikes } from './look-alikes.js';
 import { FieldMagnitudes } from '../match/field-magnitudes.js';
 import { stringLengthMax, StringTable } from './string-table.js';
-import type { ImagePart, ImageReader, ImageWriter } from '../table-image.js';
+import type { ImagePart, ImageReader, ImageWriter } from '../table/table-image.js';
 import type { Word } from '../text/words.js';
 
 /** What a term stands for. A field is a key of the metadata with its value. */
@@ -115,7 +115,6 @@ export class Vocabulary implements ImagePart {
   }
 
   writeTo(image: ImageWriter): void {
-    if (this.#terms.retired > 0) this.#beginEdition();
     this.#terms.writeTo(image);
     this.lookAlikes.writeTo(image);
     this.magnitudes.writeTo(image);

@@ -6,7 +6,7 @@ import type { Evidence } from '../ranking/evidence.js';
 import type { Bar, LateMatches } from '../ranking/late-matches.js';
 import { ListSearch, type ListedTerm } from './list-search.js';
 import { ListedPostings, noEntry } from './listed-postings.js';
-import type { MemoryTable } from '../memory-table.js';
+import type { MemoryTable } from '../table/memory-table.js';
 import type { ResolvedRecallTuning } from '../options.js';
 import { countIn } from './postings.js';
 
@@ -52,7 +52,7 @@ export class WordMatches implements LateMatches {
   ): WordMatches | undefined {
     const sources = sourcesOf(table, words);
     const lists = sources.filter(({ counts }) => counts === undefined);
-    const postings = lists.reduce((sum, { term }) => sum + table.postings.count(term), 0);
+    const postings = lists.reduce((sum, { term }) => sum + table.postings.length(term), 0);
     if (sources.length === 0 || !canBound(tuning) || postings > postingsMax + table.ordinalsEnd) return undefined;
     // The bounds of a column know no floor.
     if (sources.some(({ counts, floor }) => counts !== undefined && floor > 0)) return undefined;
@@ -90,8 +90,9 @@ export class WordMatches implements LateMatches {
   }
 
   search(bar: Bar, visit: (row: number) => void): void {
+    const isRemoved = this.#table.postings.marks.flags;
     const readAndVisit = (ordinal: number): void => {
-      const row = this.read(ordinal);
+      const row = isRemoved[ordinal] === 1 ? 0 : this.read(ordinal);
       if (row !== 0) visit(row);
     };
     this.#lists.search(bar, readAndVisit);

@@ -1,7 +1,8 @@
 import { saturation } from './bm25.js';
 import { cueWordsMax } from './cue-words.js';
 import type { Evidence } from './evidence.js';
-import { traits, type MemoryTable } from '../memory-table.js';
+import type { MemoryTable } from '../table/memory-table.js';
+import { traits } from '../table/traits.js';
 import type { ResolvedRecallTuning } from '../options.js';
 
 /** The weights of the parts of a cue: its text, in which each word has a share, and its vector. */

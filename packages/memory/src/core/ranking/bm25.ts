@@ -1,7 +1,7 @@
 import { readText } from '../text/analysis.js';
 import { bitOf, cueWordsMax, inverseDocumentFrequency, sharesOf, type CueWord } from './cue-words.js';
 import type { Evidence } from './evidence.js';
-import type { MemoryTable } from '../memory-table.js';
+import type { MemoryTable } from '../table/memory-table.js';
 import type { ResolvedRecallTuning } from '../options.js';
 import type { OrdinalSet } from '../ordinal-set.js';
 import { countIn, ordinalIn } from '../postings/postings.js';

@@ -1,5 +1,5 @@
 import { cueTerms, type CueTerm } from '../text/cue-terms.js';
-import type { MemoryTable } from '../memory-table.js';
+import type { MemoryTable } from '../table/memory-table.js';
 import type { ResolvedRecallTuning } from '../options.js';
 import { eachRelated, isEnglish } from '../text/related-terms.js';
 import { mayBeHash } from '../text/word-term.js';

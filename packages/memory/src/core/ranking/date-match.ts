@@ -1,7 +1,7 @@
 import { fitOf, namedRanges, reachOf, type NamedRange } from '../text/dates.js';
 import type { Evidence } from './evidence.js';
 import { inTime, timeFilter } from '../filters.js';
-import type { MemoryTable } from '../memory-table.js';
+import type { MemoryTable } from '../table/memory-table.js';
 import type { ResolvedRecallTuning } from '../options.js';
 import type { OrdinalSet } from '../ordinal-set.js';
 import { TopK } from './ranking.js';

@@ -1,7 +1,7 @@
 import { cueWordsMax, weightSteps } from './cue-words.js';
 import { admitsAll } from '../filters.js';
 import { grown } from '../growable.js';
-import type { MemoryTable } from '../memory-table.js';
+import type { MemoryTable } from '../table/memory-table.js';
 import { ordinalIn } from '../postings/postings.js';
 
 /**

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { cases } from '../../../../../tools/testing/test-tier.js';
 import { anyText, anyWord } from '../../../test/any-text.js';
 import { memoryWith } from '../../../test/memory-fixtures.js';
-import { MemoryTable } from '../memory-table.js';
+import { MemoryTable } from '../table/memory-table.js';
 import { resolveRecallTuning } from '../options.js';
 import { recall } from '../recall.js';
 

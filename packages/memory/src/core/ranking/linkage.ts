@@ -1,6 +1,6 @@
 import { cueWordsMax, type CueWord } from './cue-words.js';
 import type { Evidence } from './evidence.js';
-import type { MemoryTable } from '../memory-table.js';
+import type { MemoryTable } from '../table/memory-table.js';
 
 /** Memories this close are compared. */
 const reach = 2;

@@ -1,7 +1,8 @@
 import { isQuestion } from '../text/analysis.js';
 import { stopWords } from '../text/english.js';
 import { withLastResult } from '../last-result.js';
-import { traits, type MemoryTable } from '../memory-table.js';
+import type { MemoryTable } from '../table/memory-table.js';
+import { traits } from '../table/traits.js';
 import type { ResolvedRecallTuning } from '../options.js';
 import type { OrdinalSet } from '../ordinal-set.js';
 import { holdsAny } from '../postings/holders.js';

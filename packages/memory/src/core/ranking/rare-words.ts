@@ -4,7 +4,7 @@
  */
 import { lengthFactor, saturation } from './bm25.js';
 import { weightSteps, type CueWord } from './cue-words.js';
-import type { MemoryTable } from '../memory-table.js';
+import type { MemoryTable } from '../table/memory-table.js';
 import type { ResolvedRecallTuning } from '../options.js';
 import { countIn, ordinalIn } from '../postings/postings.js';
 

@@ -1,5 +1,5 @@
 import type { Cue } from '../cue.js';
-import type { MemoryTable } from '../memory-table.js';
+import type { MemoryTable } from '../table/memory-table.js';
 import type { ResolvedRecallTuning } from '../options.js';
 import type { OrdinalSet } from '../ordinal-set.js';
 import { priorOf, type Prior } from './prior.js';

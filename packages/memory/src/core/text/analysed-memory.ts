@@ -2,7 +2,7 @@ import type { MemoryId } from '@engram/kernel';
 import { lifetimeOf, type Lifetime } from '../due.js';
 import type { Memory } from '../memory.js';
 import { MemoryTerms, type Text } from './memory-terms.js';
-import { traitsOf } from '../memory-table.js';
+import { traitsOf } from '../table/traits.js';
 import { allSupersededBy, fieldsOf } from '../metadata.js';
 import { termCountMax } from '../postings/postings.js';
 import { Vocabulary } from '../postings/vocabulary.js';

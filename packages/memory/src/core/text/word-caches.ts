@@ -1,6 +1,6 @@
 import { renewVocabulary } from './analysed-memory.js';
 import { clearAnalysedWords } from './analysis.js';
-import { reachOfCue } from '../cue-reach.js';
+import { reachOfCue } from '../small-spaces/cue-reach.js';
 import { clearKeptTags } from './memory-terms.js';
 import { NumberedTerms } from './numbered-terms.js';
 

@@ -4,7 +4,7 @@ import type { Evidence } from '../ranking/evidence.js';
 import type { Filter } from '../filters.js';
 import { grown } from '../growable.js';
 import type { Bar, LateMatches } from '../ranking/late-matches.js';
-import type { MemoryTable } from '../memory-table.js';
+import type { MemoryTable } from '../table/memory-table.js';
 import { TopK } from '../ranking/ranking.js';
 import { Found, type VectorCodes } from './vector-codes.js';
 import {

@@ -1,6 +1,6 @@
 import { admitsAll, type Filter } from '../filters.js';
 import { grown } from '../growable.js';
-import type { ImagePart, ImageReader, ImageWriter } from '../table-image.js';
+import type { ImagePart, ImageReader, ImageWriter } from '../table/table-image.js';
 import { VectorPage } from './vector-page.js';
 
 /** Components of the first page when it is full: 1 MiB, or one vector if that is larger. */

@@ -1,6 +1,6 @@
 /** Vectors for memories that are in a table already. */
 import type { MemoryId } from '@engram/kernel';
-import type { MemoryTable } from '../memory-table.js';
+import type { MemoryTable } from '../table/memory-table.js';
 
 /** Up to `limit` memories without a vector, the latest first. */
 export function idsWithoutVector(table: MemoryTable, limit: number): MemoryId[] {

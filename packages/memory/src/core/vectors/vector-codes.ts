@@ -3,7 +3,7 @@ import { codeBytesOf, CodePage, type CodeColumn } from './code-page.js';
 import type { CodedCue, SignPlan } from './coded-cue.js';
 import { admitsAll, type Filter } from '../filters.js';
 import { grown, zeros } from '../growable.js';
-import type { ImagePart, ImageReader, ImageWriter } from '../table-image.js';
+import type { ImagePart, ImageReader, ImageWriter } from '../table/table-image.js';
 import { rotated, widthOf } from './vector-rotation.js';
 
 /** A page has at most this many components, which take 20 MiB. The CPU reads long planes faster than short ones. */

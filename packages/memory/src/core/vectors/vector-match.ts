@@ -3,7 +3,7 @@ import type { Evidence } from '../ranking/evidence.js';
 import type { Filter } from '../filters.js';
 import { grown } from '../growable.js';
 import type { Bar, LateMatches } from '../ranking/late-matches.js';
-import type { MemoryTable } from '../memory-table.js';
+import type { MemoryTable } from '../table/memory-table.js';
 import { normalised } from './vectors.js';
 import type { Weights } from '../ranking/weights.js';
 

@@ -3,7 +3,7 @@ import { columnEnd } from './code-page.js';
 import type { Filter } from '../filters.js';
 import { FloatVectors, type Cosines } from './float-vectors.js';
 import { grown, isShared } from '../growable.js';
-import type { ImagePart, ImageReader, ImageWriter } from '../table-image.js';
+import type { ImagePart, ImageReader, ImageWriter } from '../table/table-image.js';
 import { VectorCodes } from './vector-codes.js';
 import { dot } from './vector-page.js';
 

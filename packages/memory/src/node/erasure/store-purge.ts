@@ -6,6 +6,7 @@ import { clearWordCaches } from '../../core/text/word-caches.js';
 import type { StoreDatabase } from '../database/database.js';
 import { clearRecentSlots } from '../keyed/version-ids.js';
 import type { IndexingPace } from '../recall/indexing-pace.js';
+import type { IndexingThread } from '../recall/indexing-thread.js';
 import type { PooledRecalls } from '../recall/pooled-recalls.js';
 import type { SegmentKeeper } from '../segments/segment-keeper.js';
 import type { SpaceTable } from '../spaces/space-table.js';
@@ -40,7 +41,8 @@ export interface StorePurgeParts {
   readonly database: StoreDatabase;
   readonly spaces: SpaceTable;
   readonly segments: Pick<SegmentKeeper, 'purge' | 'hasRemains'> | undefined;
-  readonly pace: Pick<IndexingPace, 'allCaughtUp'>;
+  readonly pace: Pick<IndexingPace, 'allCaughtUp' | 'until'>;
+  readonly indexing?: Pick<IndexingThread, 'end'> | undefined;
   readonly clock: Clock | undefined;
   readonly pool?: Pick<PooledRecalls, 'endThreads' | 'withFileClosed'> | undefined;
   /** @throws EngramError `shutting_down` */
@@ -58,13 +60,13 @@ export function storePurgeOf(parts: StorePurgeParts): StorePurge {
   let latest: Promise<unknown> = Promise.resolve();
   const run = async (signal: AbortSignal, mustShrink: boolean): Promise<void> => {
     await finishDeletions(parts, signal);
-    // First, because the rewrite ends the debt.
+    await sweepIndexes(parts, signal);
+    // Before the rewrite, because that ends the debt.
     await parts.segments?.purge();
-    await applyWaitingChanges(parts, signal);
     const rewrite = async (): Promise<void> => database.rewrite?.(signal, !mustShrink);
     await (parts.pool?.withFileClosed(rewrite) ?? rewrite());
     await rebuildIndexes(parts, signal);
-    await parts.pool?.endThreads();
+    await Promise.all([parts.pool?.endThreads(), parts.indexing?.end()]);
   };
   return {
     get isOwed() {
@@ -90,16 +92,17 @@ async function finishDeletions({ database, flush }: StorePurgeParts, signal: Abo
   await flush();
 }
 
-/** A removal may have waited for a segment, behind more changes than one turn can take. */
-async function applyWaitingChanges(
-  { spaces, clock = backgroundClock }: StorePurgeParts,
+/** Afterwards no index has a word or a posting of a memory that was removed before. */
+async function sweepIndexes(
+  { spaces, pace, clock = backgroundClock }: StorePurgeParts,
   signal: AbortSignal,
 ): Promise<void> {
+  let seen = 0;
   for (const state of spaces.values()) {
-    while (state.index.table?.applySome() === true) {
-      await new Promise<void>((resolve) => clock.soon(resolve));
-      signal.throwIfAborted();
-    }
+    const isSwept = state.sweepIndex();
+    await pace.until(() => signal.aborted || isSwept());
+    if (++seen % spacesPerTurn === 0) await new Promise<void>((resolve) => clock.soon(resolve));
+    signal.throwIfAborted();
   }
 }
 

@@ -1,5 +1,5 @@
 import type { MemoryId } from '@engram/kernel';
-import { MemoryIds } from '../../core/memory-ids.js';
+import { MemoryIds } from '../../core/rows/memory-ids.js';
 import { Slices } from '../../core/postings/slices.js';
 import { versionLength } from './version-ids.js';
 

@@ -7,7 +7,7 @@ import { passes } from '../../core/filters.js';
 import type { Memory } from '../../core/memory.js';
 import { ListMatches } from '../../core/list-matches.js';
 import { checkListOrder, cursorAt, placeInTime, type ListOrder, type ListPlace } from '../../core/list-order.js';
-import type { MemoryTable } from '../../core/memory-table.js';
+import type { MemoryTable } from '../../core/table/memory-table.js';
 import type { PendingRecord } from '../database/overlay.js';
 import { shownRecord } from '../held-memories.js';
 import type { DueMemories } from '../due-memories.js';
@@ -177,7 +177,7 @@ export class StoreLists {
     const matches = matchesOf(state, sought);
     if (matches !== undefined) return matches.inOrder(order, after, wanted);
     const { space, memories, bytes } = state;
-    if (memories > sortedWithoutIndex.memoriesMax || bytes > sortedWithoutIndex.bytesMax) throw noOrderByTime(space);
+    if (memories > sortedWithoutIndex.memoriesMax || bytes > sortedWithoutIndex.bytesMax) throw noOrderByTime(state);
     const compare = (a: ListPlace, b: ListPlace): number =>
       (order === 'oldest' ? 1 : -1) * (a.whenMs - b.whenMs || Number(a.id > b.id) - Number(a.id < b.id));
     const places: ListPlace[] = [];
@@ -212,15 +212,24 @@ function tableOf(state: SpaceState): MemoryTable | undefined {
 /** Also undefined if there is no RAM for them: a node must still forget then. */
 function matchesOf(state: SpaceState, { cue, due }: Sought): ListMatches | undefined {
   const table = tableOf(state);
+  const { tags = [], metadata, match, ...byTime } = cue;
+  const needsTexts = tags.length > 0 || (metadata ?? match) !== undefined;
+  // Without the text index, more records are read, and each of them decides.
+  const filter = needsTexts && table?.pauseTexts() === true ? cue : byTime;
   try {
-    return table && new ListMatches(table, cue, due);
+    return table && state.isIndexed ? new ListMatches(table, filter, due) : undefined;
   } catch (error) {
     if (isOutOfMemory(error)) return undefined;
     throw error;
   }
 }
 
-function noOrderByTime(space: SpaceId): EngramError {
+function noOrderByTime({ space, isRecovering }: SpaceState): EngramError {
+  if (isRecovering)
+    return new EngramError('not_ready', `Space ${space} cannot be listed by time while its index is built again.`, {
+      hint: 'Try again in a few seconds, or list it by id, which needs no index.',
+      details: { space },
+    });
   return new EngramError(
     'capacity_exhausted',
     `Space ${space} cannot be listed by time on this node: its index does not fit into the RAM.`,

@@ -1,5 +1,5 @@
 import { after, type Clock } from '@engram/kernel';
-import type { TextReader } from '../../core/unread-texts.js';
+import type { TextReader } from '../../core/backlog/unread-texts.js';
 
 const stepMs = 50;
 /** Once the writes have stopped, nothing is gained by waiting, and the next recalls would have to do the work. */

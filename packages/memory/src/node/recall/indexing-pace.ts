@@ -1,8 +1,12 @@
 import { setImmediate } from 'node:timers';
 import { plusMs, type Clock } from '@engram/kernel';
 import { isOutOfMemory } from '@engram/kernel/internal/node';
-import { textWeights } from '../../core/text-changes.js';
-import type { ReadingPace, SteppedReader } from '../../core/unread-texts.js';
+import { backlogBytesMax } from '../../core/backlog/backlog-limit.js';
+import type { IndexThread } from '../../core/backlog/index-thread.js';
+import { textWeights } from '../../core/backlog/text-changes.js';
+import { weightAtOnce, type ReadingPace, type SteppedReader } from '../../core/backlog/unread-texts.js';
+import type { GuardedTable } from '../../core/table/guarded-table.js';
+import type { MemoryTable } from '../../core/table/memory-table.js';
 
 /** How long the requests of one turn may index. Catching up takes as long again. */
 const turnMs = 6;
@@ -19,22 +23,31 @@ export const backlogWeightMost = 4 * backlogWeightMax;
 /** A table that stays behind gets another `turnMs` after each so many turns, so that steady writes cannot starve its recalls. */
 const patientTurns = 256;
 
+/** A list waits so long for the job of the index thread. Then it reads more records instead. */
+const pauseMsMax = 50;
+
 /** Fake timers in a host's test would discard the one pending callback, and no index would catch up again. */
 const realImmediate = setImmediate;
 
 interface Waiter {
+  readonly isOver: () => boolean;
   readonly resolve: () => void;
-  readonly goesOn: (() => boolean) | undefined;
 }
 
 interface Backlog {
   weight: number;
   turns: number;
-  readonly waiters: Set<Waiter>;
 }
 
-/** Limits how long the tables of a store index in one turn of the event loop. A table with texts left over is behind. */
+/**
+ * Decides who works off the backlogs of a store: the index thread, or the main thread for a limited time in each turn of the event loop.
+ * A table that the main thread has left texts in is behind. All who wait for a backlog wait here.
+ */
 export class IndexingPace implements ReadingPace {
+  thread: IndexThread | undefined;
+  /** Hears that a backlog has become shorter. Must not call a table. */
+  onProgress: (() => void) | undefined;
+  readonly #waiters = new Set<Waiter>();
   readonly #clock: Clock | undefined;
   /** The first is the next to catch up. */
   readonly #behind = new Map<SteppedReader, Backlog>();
@@ -42,6 +55,7 @@ export class IndexingPace implements ReadingPace {
   #spentMs = 0;
   #forcedSteps = 0;
   #isScheduled = false;
+  #isClosed = false;
 
   /** @param clock Only in virtual time. */
   constructor(clock: Clock | undefined) {
@@ -52,13 +66,18 @@ export class IndexingPace implements ReadingPace {
     const { texts } = reader;
     if (!this.isBehind(reader)) {
       // A short text costs about as much as the rest of its write, and a later turn would only hold up the response.
-      while (texts.isNextShort) texts.step();
+      if (texts.weight <= weightAtOnce) while (texts.isNextShort) texts.step();
       if (texts.weight > 0) this.#readUntil(turnMs, reader);
     }
     this.#note(reader);
     if (this.#weight > backlogWeightMost) this.#force(reader, backlogWeightMost, Infinity);
     else if (this.#weight > backlogWeightMax) this.#force(reader, backlogWeightMax, forcedStepsMax);
     if (this.#spentMs > carriedMsMax) this.#schedule();
+  }
+
+  /** Reads nothing in this turn. */
+  readLater(reader: SteppedReader): void {
+    if (!this.#isClosed) this.#note(reader);
   }
 
   isBehind(reader: SteppedReader): boolean {
@@ -68,15 +87,64 @@ export class IndexingPace implements ReadingPace {
   done(reader: SteppedReader): void {
     const backlog = this.#behind.get(reader);
     if (backlog === undefined) return;
+    // The turn that is scheduled for it tells the waiters.
     this.#behind.delete(reader);
     this.#weight -= backlog.weight;
-    for (const { resolve } of backlog.waiters) resolve();
+  }
+
+  lend(table: MemoryTable): boolean {
+    return !this.isBehind(table) && this.thread?.takes(table) === true;
+  }
+
+  isLent(table: MemoryTable): boolean {
+    return this.thread?.has(table) === true;
+  }
+
+  gathers(table: MemoryTable): boolean {
+    return this.thread?.gathers(table) === true;
+  }
+
+  pause(table: MemoryTable): boolean {
+    return this.thread?.pause(table, pauseMsMax) ?? true;
+  }
+
+  takeBack(table: MemoryTable): void {
+    this.thread?.takeBack(table);
+  }
+
+  released(table: MemoryTable): void {
+    this.thread?.released(table);
+    this.done(table);
+    this.progressed();
+  }
+
+  nextTurn(step: () => void): void {
+    // Virtual time must pass, or no request or fault would ever meet a table that is behind.
+    if (this.#clock) this.#clock.schedule(plusMs(this.#clock.now(), turnMs), step);
+    else realImmediate(step);
+  }
+
+  progressed(): void {
+    for (const waiter of this.#waiters) if (waiter.isOver() && this.#waiters.delete(waiter)) waiter.resolve();
+    this.onProgress?.();
+  }
+
+  /** Undefined if the wait is over already. It also ends with the store. @param isOver Is asked whenever a backlog has become shorter. */
+  until(isOver: () => boolean): Promise<void> | undefined {
+    if (this.#isClosed || isOver()) return undefined;
+    return new Promise((resolve) => this.#waiters.add({ isOver, resolve }));
+  }
+
+  /** Whether the writers of a table are to wait for its backlog. All tables that are lent share the index thread, and so the limit. */
+  isFull(table: GuardedTable): boolean {
+    const lentBytes = table.asApplied.isLent ? this.thread!.bytes : 0;
+    return !table.isReleased && table.waitingBytes + lentBytes > backlogBytesMax(table.size);
   }
 
   /** Undefined unless it is behind. @param goesOn Is asked in each turn, and can end the wait. */
   caughtUp(reader: SteppedReader | undefined, goesOn?: () => boolean): Promise<void> | undefined {
-    const backlog = reader && this.#behind.get(reader);
-    return backlog && new Promise((resolve) => backlog.waiters.add({ resolve, goesOn }));
+    if (reader === undefined || !this.isBehind(reader)) return undefined;
+    return this.until(() => !this.isBehind(reader) || goesOn?.() === false);
   }
 
   /** Waits for the tables that are behind now. */
@@ -85,7 +153,12 @@ export class IndexingPace implements ReadingPace {
   }
 
   close(): void {
+    this.#isClosed = true;
+    this.thread?.end();
+    this.thread = undefined;
     for (const reader of this.#behind.keys()) this.done(reader);
+    for (const { resolve } of this.#waiters) resolve();
+    this.#waiters.clear();
   }
 
   /** Reads what is beyond a limit, and at least as much as one long text. */
@@ -107,7 +180,7 @@ export class IndexingPace implements ReadingPace {
   #note(reader: SteppedReader): void {
     const { weight } = reader.texts;
     if (weight === 0) return this.done(reader);
-    const backlog = this.#behind.get(reader) ?? { weight: 0, turns: 0, waiters: new Set<Waiter>() };
+    const backlog = this.#behind.get(reader) ?? { weight: 0, turns: 0 };
     this.#weight += weight - backlog.weight;
     backlog.weight = weight;
     this.#behind.set(reader, backlog);
@@ -117,22 +190,19 @@ export class IndexingPace implements ReadingPace {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    // Virtual time must pass, or no request or fault would ever meet a table that is behind.
-    if (this.#clock) this.#clock.schedule(plusMs(this.#clock.now(), turnMs), () => this.#turn());
-    else realImmediate(() => this.#turn());
+    this.nextTurn(() => this.#turn());
   }
 
   #turn(): void {
     this.#isScheduled = false;
     this.#forcedSteps = 0;
     this.#spentMs = 0;
-    for (const { waiters } of this.#behind.values())
-      for (const waiter of waiters) if (waiter.goesOn?.() === false && waiters.delete(waiter)) waiter.resolve();
     try {
       this.#catchUp();
     } finally {
       this.#spentMs = 0;
       if (this.#behind.size > 0) this.#schedule();
+      this.progressed();
     }
   }
 

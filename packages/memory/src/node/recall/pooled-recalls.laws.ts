@@ -5,9 +5,9 @@ import { cases } from '../../../../../tools/testing/test-tier.js';
 import { memoryWith, someSpace } from '../../../test/memory-fixtures.js';
 import type { Cue, RecallResult } from '../../core/cue.js';
 import type { Memory } from '../../core/memory.js';
-import type { TableReader } from '../../core/guarded-table.js';
-import { LazyIndex } from '../../core/lazy-index.js';
-import { UnreadTexts } from '../../core/unread-texts.js';
+import type { TableReader } from '../../core/table/guarded-table.js';
+import { LazyIndex } from '../../core/small-spaces/lazy-index.js';
+import { UnreadTexts } from '../../core/backlog/unread-texts.js';
 import { simulatedThreads } from '../../testing/simulated-threads.js';
 import { PooledRecalls } from './pooled-recalls.js';
 
@@ -42,7 +42,7 @@ const fate = fc.oneof(
   { weight: 20, arbitrary: fc.integer({ min: 1, max: 3 }) },
   { weight: 1, arbitrary: fc.constantFrom('dies' as const, 'hangs' as const) },
 );
-/** Adding and removing these takes more than one step. No recall may find one. */
+/** They are added and removed in one turn, so no recall may find one. */
 const passing = Array.from({ length: 40 }, (_, n) => memoryWith(`passing${n}`, words.join(' '), { tags: ['work'] }));
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
@@ -89,16 +89,15 @@ test('a recall on a thread equals one on the main thread at some moment between 
             pool.recall(
               { space: someSpace, index, cue: next.cue },
               options,
-              () => true,
+              { inTime: () => true, readTexts: () => index.table!.asApplied.readTexts() },
               (result) => result,
             ) ?? index.recall(next.cue, options);
           answers.push(Promise.resolve(found).then((result) => open.delete(asked) && [asked.allowed, result]));
         } else if (next.kind === 'wait') {
-          index.table!.applySome();
           clock.advance(next.ms);
           await settled();
         } else if (next.kind === 'hold-slowly') {
-          const slow: TableReader = { isSlow: true, revoke: () => undefined };
+          const slow: TableReader = { hurry: () => undefined, revoke: () => undefined };
           index.table!.enter(slow);
           for (const memory of passing) both((one) => one.add(memory));
           for (const memory of passing) both((one) => one.remove(memory.id, memory));
@@ -106,7 +105,7 @@ test('a recall on a thread equals one on the main thread at some moment between 
         } else if (next.kind === 'vector') both((one) => one.addVector(next.id, next.vector));
         else if (next.kind === 'recall-at-once') both((one) => one.recall(next.cue, options));
         else if (next.kind === 'ask') both((one) => [one.isSuperseded(next.id), one.idsWithoutVector(3)]);
-        else if (heldSize === undefined) heldSize = index.table!.enter(holder).size;
+        else if (heldSize === undefined && index.table!.enter(holder)) heldSize = index.size;
         else heldSize = void index.table!.leave(holder);
 
         both((one) => [one.size, one.withoutVector, one.dimension]);
@@ -114,6 +113,7 @@ test('a recall on a thread equals one on the main thread at some moment between 
         if (next.kind === 'toggle' || next.kind === 'vector')
           for (const { cue: asked, allowed } of open) allowed.push(model.recall(asked, options));
       }
+      index.table!.leave(holder);
       clock.advance(120_000);
       await settled();
 

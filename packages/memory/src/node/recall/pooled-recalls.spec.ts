@@ -2,8 +2,7 @@ import { ManualClock, parseMemoryId } from '@engram/kernel';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { memoryWith, someSpace } from '../../../test/memory-fixtures.js';
 import { watched } from '../../../test/watched-threads.js';
-import { sharedFromMemories, waitingLimits } from '../../core/guarded-table.js';
-import { MemoryTable } from '../../core/memory-table.js';
+import { MemoryTable } from '../../core/table/memory-table.js';
 import { poolLimits, tickMs } from '../../core/pool/recall-pool.js';
 import { simulatedDatabase, SimulatedTables } from '../../testing/simulated-database.js';
 import { simulatedThreads } from '../../testing/simulated-threads.js';
@@ -55,7 +54,12 @@ describe('in virtual time', () => {
     ['too little RAM for a thread', 0, 1, { limitBytes: 2 ** 27 }],
     ['a shortage of RAM', 0, 1, { shortage: 'RAM is short' }],
   ])('with %s, a growing space moves into shared memory %i times', async (_, times, count, ram) => {
-    const { store } = await opened({ count }, [], { limitBytes: 2 ** 32, isFull: false, grown() {}, ...ram });
+    const { store } = await opened({ count, memoriesMin: 100 }, [], {
+      limitBytes: 2 ** 32,
+      isFull: false,
+      grown() {},
+      ...ram,
+    });
     const sizes = [];
     const { shared } = MemoryTable.prototype;
     const spy = vi.spyOn(MemoryTable.prototype, 'shared').mockImplementation(function () {
@@ -63,10 +67,10 @@ describe('in virtual time', () => {
       return shared.call(this);
     });
     onTestFinished(() => spy.mockRestore());
-    logged(store, many(sharedFromMemories, 40));
-    expect(sizes).toEqual(Array(times).fill(sharedFromMemories));
-    const { hits } = store.recall([someSpace], { text: 'note 10020' }, { limit: 1 });
-    expect(hits[0].id).toBe('m10020');
+    logged(store, many(100, 40));
+    expect(sizes).toEqual(Array(times).fill(100));
+    const { hits } = store.recall([someSpace], { text: 'note 120' }, { limit: 1 });
+    expect(hits[0].id).toBe('m120');
   });
 
   test('a small space starts no thread', async () => {
@@ -127,8 +131,11 @@ describe('in virtual time', () => {
 
   test('too many changes do not wait, and the recall before them is answered all the same @slow', async () => {
     const { seen, store, until } = await withThread();
+    const metadata = { notes: 'x'.repeat(2 ** 20) };
     const asked = recalled(store, { text: 'topic3' });
-    store.merge(many(waitingLimits.changesMax, 100));
+    store.merge(
+      Array.from({ length: 17 }, (_, n) => ({ kind: 'store', memory: memoryWith(`long${n}`, 'topic3', { metadata }) })),
+    );
     expect(await until(asked)).toEqual(store.recall([someSpace], { text: 'topic3' }, { limit: 5 }));
     expect([seen.jobs, seen.answers]).toEqual([1, 0]);
   });

@@ -1,26 +1,42 @@
 import { EngramError, every, nowMs, type Clock } from '@engram/kernel';
 import { backgroundClock } from '@engram/kernel/internal/node';
-import type { GuardedTable } from '../../core/guarded-table.js';
+import type { Indexer, IndexerEvents } from '../../core/backlog/index-jobs.js';
+import type { GuardedTable } from '../../core/table/guarded-table.js';
 import type { RecallOptions, RecallResult } from '../../core/cue.js';
 import type { RecallThread, RecallThreadEvents, VectorAccess } from '../../core/pool/messages.js';
 import type { PoolThread } from '../../core/pool/pool-worker.js';
-import { RecallPool, tickMs } from '../../core/pool/recall-pool.js';
+import { RecallPool, tickMs, type PoolRequest } from '../../core/pool/recall-pool.js';
 import { scratchAreas } from '../../core/vectors/scratch-areas.js';
 import type { RamKeeper } from './recall-indexes.js';
 import type { Search } from './recall-spaces.js';
 
-/** Threads that answer the recalls of large spaces. `workerThreads` makes real ones. */
+/** Threads that index large spaces and answer their recalls. `workerThreads` makes real ones. */
 export interface RecallThreads {
-  /** The most that run at a time. */
+  /** The most that answer recalls at a time. Unless it is 0, one more indexes. */
   readonly count: number;
-  /** The main thread answers for a space with fewer memories. */
+  /** The main thread indexes and answers for a space with fewer memories. */
   readonly memoriesMin: number;
   /** Whether the main thread, while it has no writes, answers a recall that comes alone or finds all threads busy. */
   readonly sharesWork: boolean;
   /** @internal */
   start(events: RecallThreadEvents, vectors?: VectorAccess): RecallThread;
-  /** Hears that a thread has died, hung or not started. No recall is lost by that. */
+  /** @internal */
+  startIndexer(events: IndexerEvents): Indexer;
+  /** Hears that a thread has died, hung or not started. No write is lost by that. */
   readonly onFailure?: ((error: unknown) => void) | undefined;
+}
+
+/** For a store without threads, whose recalls may still have to wait for their turn. */
+export const noThreads: RecallThreads = {
+  count: 0,
+  memoriesMin: Infinity,
+  sharesWork: true,
+  start: refuseStart,
+  startIndexer: refuseStart,
+};
+
+function refuseStart(): never {
+  throw new Error('this store has no threads');
 }
 
 /** With more than one write in this time, the main thread is kept free for them, for as long again. */
@@ -89,13 +105,14 @@ export class PooledRecalls {
   recall<Taken>(
     { space, index, cue }: Search,
     options: RecallOptions,
-    inTime: () => boolean,
+    { inTime, readTexts }: Pick<PoolRequest, 'inTime' | 'readTexts'>,
     take: (found: RecallResult) => Taken,
   ): Promise<Taken | undefined> | undefined {
-    if (this.#threads.count === 0 || index.size < this.#threads.memoriesMin) return undefined;
-    const table = index.ownTable();
-    const staysHere = this.#isLone() || (cue.embedding !== undefined && !this.#sharesVectors(table));
-    if (staysHere && table.applied === table.accepted) return undefined;
+    const isLarge = this.#threads.count > 0 && index.size >= this.#threads.memoriesMin;
+    const table = isLarge ? index.ownTable() : index.table;
+    if (table === undefined) return undefined;
+    const staysHere = !isLarge || this.#isLone() || (cue.embedding !== undefined && !this.#sharesVectors(table));
+    if (staysHere && table.applied === table.accepted && !table.asApplied.isLent) return undefined;
     // A message would copy the whole buffer of which the vector is a view.
     const sent = cue.embedding === undefined ? cue : { ...cue, embedding: cue.embedding.slice() };
     return new Promise((resolveTaken, reject) => {
@@ -107,11 +124,16 @@ export class PooledRecalls {
         }
       };
       this.#pool.submit(
-        { table, task: { kind: 'recall', space, cue: sent, options }, inTime, resolve, reject },
+        { table, task: { kind: 'recall', space, cue: sent, options }, inTime, readTexts, resolve, reject },
         staysHere,
       );
       this.#stopTicks ??= every(this.#clock, tickMs, () => this.#tick());
     });
+  }
+
+  /** Must be called when a backlog has become shorter. */
+  progressed(): void {
+    this.#pool.applied();
   }
 
   /** Resolves when the threads have freed what they kept. */

@@ -1,5 +1,5 @@
 import { EngramError, type Clock, type MemoryId, type SpaceId } from '@engram/kernel';
-import { backgroundClock } from '@engram/kernel/internal/node';
+import { backgroundClock, isOutOfMemory } from '@engram/kernel/internal/node';
 import type { Memory } from '../../core/memory.js';
 import type { SpaceState } from '../spaces/space-state.js';
 import { IndexingPace } from './indexing-pace.js';
@@ -76,6 +76,7 @@ export class StoreIndexes implements RecallIndexes {
     this.#keeper = keeper;
     this.#clock = clock ?? backgroundClock;
     this.pace = new IndexingPace(clock);
+    spaces.onLost = (state) => this.#recoverLater(state);
     keeper?.grown(this);
   }
 
@@ -97,10 +98,23 @@ export class StoreIndexes implements RecallIndexes {
   }
 
   caughtUp(space: SpaceId, goesOn?: () => boolean): Promise<void> | undefined {
-    const index = this.#spaces.get(space)?.index;
-    const behind = this.pace.caughtUp(index?.reader, goesOn);
-    // A small space may pass its texts on to a table.
-    return index?.isPacked === true ? behind?.then(() => this.pace.caughtUp(index.reader, goesOn)) : behind;
+    const state = this.#spaces.get(space);
+    if (state === undefined || !this.#isBehind(state)) return undefined;
+    const isOver = (): boolean => !this.#isBehind(state) || this.#spaces.get(space) !== state || goesOn?.() === false;
+    return this.pace.until(isOver);
+  }
+
+  /** Undefined unless the index of the space was lost with a thread, and is being built again. */
+  recovered(space: SpaceId, goesOn: () => boolean): Promise<void> | undefined {
+    if (this.missing === 0) return undefined;
+    const isRecovering = (): boolean => this.#spaces.get(space)?.isRecovering === true;
+    return isRecovering() ? (this.pace.until(() => !isRecovering() || !goesOn()) ?? Promise.resolve()) : undefined;
+  }
+
+  /** Completes such an index, for a caller that cannot wait. */
+  recoverNow(space: SpaceId): void {
+    const state = this.missing === 0 ? undefined : this.#spaces.get(space);
+    while (state?.isRecovering === true) this.#recoverSome(state);
   }
 
   ramBytes(): number {
@@ -126,7 +140,7 @@ export class StoreIndexes implements RecallIndexes {
   *onlyIndexed(spaces: Iterable<SpaceId>, others: SpaceId[]): Iterable<SpaceId> {
     let isAnyIndexed = false;
     for (const space of spaces) {
-      if (!this.has(space)) others.push(space);
+      if (!this.has(space) && !this.#spaces.get(space)!.isRecovering) others.push(space);
       else {
         isAnyIndexed = true;
         yield space;
@@ -179,6 +193,31 @@ export class StoreIndexes implements RecallIndexes {
     return rebuilt;
   }
 
+  #isBehind({ index }: SpaceState): boolean {
+    const { reader, table } = index;
+    return (reader !== undefined && this.pace.isBehind(reader)) || (table !== undefined && this.pace.isFull(table));
+  }
+
+  #recoverLater(state: SpaceState): void {
+    this.pace.nextTurn(() => {
+      const isOver = this.#source.isClosed() || !state.isRecovering || !this.#spaces.unindexed.has(state);
+      if (isOver) return this.pace.progressed();
+      if (!this.#isBehind(state)) this.#recoverSome(state);
+      this.#recoverLater(state);
+    });
+  }
+
+  #recoverSome(state: SpaceState): void {
+    try {
+      this.added(this.#indexSome(state));
+    } catch (error) {
+      // The space waits for RAM now, like any whose index was dropped.
+      if (!isOutOfMemory(error)) throw error;
+    } finally {
+      this.pace.progressed();
+    }
+  }
+
   /** Returns the encoded bytes that it has indexed. */
   #indexSome(state: SpaceState): number {
     const { space } = state;
@@ -186,7 +225,8 @@ export class StoreIndexes implements RecallIndexes {
     for (const { id, bytes } of this.#source.recordsOf(space, state.indexedUpTo)) {
       state.indexNext(id, this.#source.decode(space, id, bytes));
       indexed += bytes.byteLength;
-      if (indexed >= bytesPerTurn) return indexed;
+      // The index may have been lost again.
+      if (indexed >= bytesPerTurn || state.indexedUpTo !== id) return indexed;
     }
     state.indexIsComplete();
     return indexed;

@@ -1,6 +1,6 @@
 import { EngramError, type SpaceId } from '@engram/kernel';
 import { checkCue, checkRecallOptions, withoutEmptyText, type Cue, type RecallOptions } from '../../core/cue.js';
-import type { LazyIndex } from '../../core/lazy-index.js';
+import type { LazyIndex } from '../../core/small-spaces/lazy-index.js';
 
 /** One space to search, and the part of the cue that fits it. */
 export interface Search {

@@ -5,7 +5,7 @@ import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { MemoryTerms } from '../../core/text/memory-terms.js';
 import { apply, forgotten, idOf, memoryOf, range, space, stored } from '../../../test/segment-fixtures.js';
 import { limitAllocations } from '../../core/growable.js';
-import { MemoryTable } from '../../core/memory-table.js';
+import { MemoryTable } from '../../core/table/memory-table.js';
 import { Postings } from '../../core/postings/postings.js';
 import { Evidence } from '../../core/ranking/evidence.js';
 import { analysed } from '../../core/text/analysed-memory.js';

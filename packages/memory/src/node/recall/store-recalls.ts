@@ -24,8 +24,7 @@ import type { StoreHit, StoreRecall } from '../store-contract.js';
 export interface RecallSource {
   readonly spaces: SpaceTable;
   readonly indexes: StoreIndexes;
-  /** Undefined for a store without threads. */
-  readonly pool: PooledRecalls | undefined;
+  readonly pool: PooledRecalls;
   readonly scored: ScoredMemories;
   readonly due: Pick<DueMemories, 'of'>;
   readonly recallBytesMax: number;
@@ -109,9 +108,6 @@ export class StoreRecalls {
       if (cue.text.length > cueCharactersAtOnce) recall.read = await inTurns(readCue(cue.text), pace);
     }
     while (step.done !== true) {
-      const table = step.value?.index.table;
-      // In one turn, that could cost a primary its lease.
-      if (pace !== undefined && table?.isFarBehind === true) await inTurns(table.catchUp(), pace);
       const searching = step.value !== undefined && this.#search(step.value, recall);
       step = searches.next(searching instanceof Promise ? await searching : searching);
       // After a short cue, the response is not worth another turn.
@@ -152,10 +148,13 @@ export class StoreRecalls {
 
   /** Returns whether the space was searched. */
   #search(search: Search, recall: Recall): boolean | Promise<boolean> {
-    const { pool, spaces } = this.#source;
+    const { pool, spaces, indexes } = this.#source;
     const { space, index } = search;
     this.#source.expectOpen();
-    spaces.get(space)?.readTexts();
+    const recovering = indexes.recovered(space, recall.inTime);
+    if (recovering !== undefined) return recovering.then(() => this.#searchAgain(search, recall));
+    const readTexts = (): void => spaces.get(space)?.readTexts();
+    readTexts();
     const take = (found: RecallResult): boolean => {
       const state = spaces.get(space);
       // Meanwhile the space may have been deleted, or its index dropped or replaced.
@@ -164,15 +163,20 @@ export class StoreRecalls {
       return true;
     };
     // The index may have been replaced during a pause.
-    const isCurrent = spaces.get(space)?.index === index;
-    const searching = isCurrent
-      ? pool?.recall(search, this.#optionsFor(space, recall), recall.inTime, take)
-      : undefined;
+    if (spaces.get(space)?.index !== index) return this.#searchAgain(search, recall);
+    const searching = pool.recall(search, this.#optionsFor(space, recall), { inTime: recall.inTime, readTexts }, take);
     if (searching === undefined) return this.#searchHere(search, recall);
-    return searching.then(
-      (isTaken) => isTaken === true || (recall.inTime() && this.#searchHere(search, recall)),
-      searchFailed,
-    );
+    return searching.then((isTaken) => {
+      if (isTaken === true) return true;
+      if (spaces.get(space)?.index !== index) return this.#searchAgain(search, recall);
+      return recall.inTime() && this.#searchHere(search, recall);
+    }, searchFailed);
+  }
+
+  /** With the index that the space has now. */
+  #searchAgain(search: Search, recall: Recall): boolean | Promise<boolean> {
+    const index = this.#source.spaces.get(search.space)?.index;
+    return recall.inTime() && (index === undefined || this.#search({ ...search, index }, recall));
   }
 
   /** Waits for an index that is behind, instead of reading all its texts in this turn. */
@@ -189,13 +193,16 @@ export class StoreRecalls {
     });
   }
 
-  #searchNow({ space, cue }: Search, recall: Recall): boolean {
+  #searchNow(search: Search, recall: Recall): boolean {
+    const { space, cue } = search;
     const { spaces, indexes } = this.#source;
     if (recall.read !== undefined) rememberCue(recall.read);
     try {
       const state = spaces.get(space);
+      indexes.recoverNow(space);
       const found = state?.index.recall(cue, this.#optionsFor(space, recall));
       // Checked afterwards, because the changes that a recall applies first can cost the index.
+      if (state?.isRecovering === true) return this.#searchNow(search, recall);
       if (!indexes.has(space)) return false;
       if (state && found) this.#take(state, found, recall);
       return true;

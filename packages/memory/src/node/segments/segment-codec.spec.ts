@@ -2,7 +2,7 @@ import { deepStrictEqual } from 'node:assert';
 import { Random } from '@engram/kernel';
 import { expect, test } from 'vitest';
 import { kernelsOf } from '../../core/vectors/code-memory.js';
-import { ImageReader, ImageWriter } from '../../core/table-image.js';
+import { ImageReader, ImageWriter } from '../../core/table/table-image.js';
 import { VectorCodes } from '../../core/vectors/vector-codes.js';
 import { normalised } from '../../core/vectors/vectors.js';
 import { beginDecoding, SegmentEncoder } from './segment-codec.js';

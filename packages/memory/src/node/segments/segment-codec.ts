@@ -7,7 +7,7 @@ import type { MemoryId } from '@engram/kernel';
 import { kernelsOf, newKernels } from '../../core/vectors/code-memory.js';
 import { zeros, type Column, type ColumnType } from '../../core/growable.js';
 import { pageWordsMax } from '../../core/postings/slices.js';
-import type { TableImage } from '../../core/table-image.js';
+import type { TableImage } from '../../core/table/table-image.js';
 import type { Decoding, ReadInto } from './segment-files.js';
 
 export type ExpiryTime = readonly [id: MemoryId, atMs: number];

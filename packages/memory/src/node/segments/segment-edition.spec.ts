@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 
 /** The files that fill a segment. */
 const roots = [
-  'core/memory-table.ts',
+  'core/table/memory-table.ts',
   'core/text/analysed-memory.ts',
   'node/expiry-times.ts',
   'node/segments/segment-codec.ts',

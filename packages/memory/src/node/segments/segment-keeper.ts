@@ -1,5 +1,5 @@
 import { after, nowMs, type MemoryId, type SpaceId } from '@engram/kernel';
-import type { GuardedTable } from '../../core/guarded-table.js';
+import type { GuardedTable } from '../../core/table/guarded-table.js';
 import type { Overlay, PendingRecord } from '../database/overlay.js';
 import { isVersion } from '../keyed/version-ids.js';
 import type { SpaceState } from '../spaces/space-state.js';
@@ -136,7 +136,8 @@ export class SegmentKeeper {
   async purge(): Promise<void> {
     const { spaces, askForCommit, flush } = this.#parts;
     for (const [space, { hasRemains }] of this.#kept) {
-      if (!hasRemains) continue;
+      const isWritingRemains = this.#writing?.space === space && this.#writing.hasRemains;
+      if (!hasRemains && !isWritingRemains) continue;
       this.#drop(space);
       this.#noteChange(spaces.get(space));
     }
@@ -212,7 +213,7 @@ export class SegmentKeeper {
       // Its image would read all texts in one turn.
       if (table?.asApplied.isBehind === true) continue;
       // Or apply all changes that have waited for the last segment.
-      if (table?.isFarBehind === true && !this.#isClosed) continue;
+      if (table?.isCatchingUp === true && !this.#isClosed) continue;
       this.#candidates.delete(space);
       if (table === undefined || !state.fitsSegment || countsOf(state) === undefined) continue;
       const writing: Writing = (this.#writing = { space, isCancelled: false, hasRemains: false });

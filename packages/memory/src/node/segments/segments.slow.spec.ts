@@ -15,7 +15,7 @@ import {
   space,
   stored,
 } from '../../../test/segment-fixtures.js';
-import { MemoryTable } from '../../core/memory-table.js';
+import { MemoryTable } from '../../core/table/memory-table.js';
 import type { MemoryStore } from '../store-contract.js';
 import { resolveStoreOptions } from '../store-options.js';
 import { segmentFilesIn } from './segment-files.js';

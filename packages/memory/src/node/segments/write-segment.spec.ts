@@ -2,17 +2,19 @@ import { ManualClock } from '@engram/kernel';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { memoryWith } from '../../../test/memory-fixtures.js';
 import { limitAllocations } from '../../core/growable.js';
-import { GuardedTable, waitingLimits } from '../../core/guarded-table.js';
-import { MemoryTable } from '../../core/memory-table.js';
+import { GuardedTable } from '../../core/table/guarded-table.js';
+import { MemoryTable } from '../../core/table/memory-table.js';
 import { SegmentEncoder } from './segment-codec.js';
 import { writeSegment } from './write-segment.js';
 
 const mebibyte = 2 ** 20;
+const halfMillion = 'x'.repeat(mebibyte / 2);
 
 /** The image is a mock, because a table of its size takes long to fill. The disk stands still until `finish`. */
 function writingToSlowDisk(hasRoom = true) {
   const table = new GuardedTable(new MemoryTable());
   vi.spyOn(table.asApplied, 'image').mockReturnValue({ numbers: [], arrays: [new Uint8Array(16 * mebibyte).fill(1)] });
+  vi.spyOn(table.asApplied, 'add').mockReturnValue(undefined);
   const copyRest = vi.spyOn(SegmentEncoder.prototype, 'copyRest');
   onTestFinished(() => void vi.restoreAllMocks());
   let letWrite;
@@ -20,9 +22,10 @@ function writingToSlowDisk(hasRoom = true) {
     await new Promise((resolve) => (letWrite = resolve));
     for (const _chunk of chunks);
   };
+  const clock = new ManualClock();
   const parts = {
     files: { write },
-    clock: new ManualClock(),
+    clock,
     expiryTimes: { of: () => [] },
     hasRoomFor: () => hasRoom,
   };
@@ -31,13 +34,13 @@ function writingToSlowDisk(hasRoom = true) {
   return {
     table,
     copiedBytes,
-    /** Returns how many bytes each change has copied. */
-    change: (count) =>
-      Array.from({ length: count }, () => {
-        const before = copiedBytes();
-        table.add(memoryWith(`m${table.accepted}`, 'tea'));
-        return copiedBytes() - before;
-      }),
+    clock,
+    /** Adds changes of a little over 1 MiB each. Their texts are never read. */
+    change(count) {
+      for (let left = count; left > 0; left--) table.add(memoryWith(`m${table.accepted}`, halfMillion));
+    },
+    /** The MiB that were left to copy after each step. */
+    steps: () => copyRest.mock.calls.map(([restBytes]) => restBytes / mebibyte),
     finish() {
       letWrite();
       return written;
@@ -45,62 +48,62 @@ function writingToSlowDisk(hasRoom = true) {
   };
 }
 
-test('changes that come faster than the disk writes share the copying of the table', async () => {
-  const { change, finish } = writingToSlowDisk();
-  const copied = change(waitingLimits.changesMax);
-  expect(copied.filter(Boolean)).toEqual(Array(16).fill(mebibyte));
+test.each([
+  ['changes that come faster than the disk writes', ({ change }) => change(8)],
+  ['a reader behind a change', ({ change, table }) => (change(1), table.enter({ revoke() {} }))],
+])('for %s, the table is copied over several turns, and then let go', async (_, urge) => {
+  const writing = writingToSlowDisk();
+  const { table, clock, steps } = writing;
+  urge(writing);
+  expect([steps(), table.applied]).toEqual([[], 0]);
+  clock.advance(1);
+  expect([steps(), table.applied]).toEqual([[12, 8, 4, 0], table.accepted]);
+  await expect(writing.finish()).resolves.toMatchObject({ fileBytes: 16 * mebibyte });
+});
+
+test('for a reader that cannot wait, the table is copied at once', async () => {
+  const { table, change, steps, finish } = writingToSlowDisk();
+  change(1);
+  table.forReading();
+  expect([steps(), table.applied]).toEqual([[0], 1]);
   await expect(finish()).resolves.toMatchObject({ fileBytes: 16 * mebibyte });
 });
 
-test('nothing is copied while half of the room for changes is left', async () => {
-  const { change, finish } = writingToSlowDisk();
-  expect(change(waitingLimits.changesMax / 2).filter(Boolean)).toEqual([]);
-  await finish();
-});
+test.each([true, false])(
+  'nothing is copied or given up while half of the room for changes is left (RAM: %s)',
+  async (hasRoom) => {
+    const { table, change, clock, steps, finish } = writingToSlowDisk(hasRoom);
+    change(7);
+    clock.advance(1);
+    await expect(finish()).resolves.toMatchObject({ file: 1 });
+    expect([steps(), table.applied]).toEqual([[], 7]);
+  },
+);
 
-test('without RAM for a copy, a segment is given up only when its changes cannot wait any longer', async () => {
-  const early = writingToSlowDisk(false);
-  expect(early.change(waitingLimits.changesMax - 1).filter(Boolean)).toEqual([]);
-  await expect(early.finish()).resolves.toMatchObject({ file: 1 });
-
-  const late = writingToSlowDisk(false);
-  late.change(waitingLimits.changesMax);
-  await expect(late.finish()).rejects.toThrow('there is no RAM for a copy');
-});
-
-test('catching up copies the table and applies the changes in small steps, while more arrive', async () => {
-  const { table, change, copiedBytes, finish } = writingToSlowDisk();
-  const memories = vi.spyOn(table.asApplied, 'size', 'get').mockReturnValue(100_000);
-  change(1_000);
-  expect(table.isFarBehind).toBe(true);
-  const add = vi.spyOn(table.asApplied, 'add');
-  let copiedBefore = 0;
-  for (const _step of table.catchUp()) {
-    expect(copiedBytes() - copiedBefore).toBeLessThanOrEqual(mebibyte);
-    expect(add.mock.calls.length).toBeLessThanOrEqual(64);
-    change(3);
-    add.mockClear();
-    copiedBefore = copiedBytes();
-  }
-  memories.mockRestore();
-  expect([table.isFarBehind, table.applied, table.size]).toEqual([false, table.accepted, table.accepted]);
-  await expect(finish()).resolves.toMatchObject({ fileBytes: 16 * mebibyte });
+test('without RAM for a copy, a segment that is in the way is given up', async () => {
+  const { table, change, clock, steps, finish } = writingToSlowDisk(false);
+  change(8);
+  clock.advance(1);
+  expect([steps(), table.isFree]).toEqual([[], true]);
+  await expect(finish()).rejects.toThrow('there is no RAM for a copy');
 });
 
 test('a table without waiting changes is read beside the writer', async () => {
-  const { table, copiedBytes, finish } = writingToSlowDisk();
-  expect([...table.catchUp()]).toEqual([]);
+  const { table, clock, copiedBytes, finish } = writingToSlowDisk();
+  expect(table.enter({ revoke() {} })).toBe(true);
   table.forReading();
+  clock.advance(1);
   expect(copiedBytes()).toBe(0);
   await finish();
 });
 
 test('a copy that an rlimit has no room for is not begun, and not asked for with each change', async () => {
   const fits = vi.fn(() => false);
-  const { change, finish } = writingToSlowDisk();
+  const { change, clock, steps, finish } = writingToSlowDisk();
   limitAllocations((bytes) => bytes < 16 * mebibyte || fits());
   onTestFinished(() => limitAllocations(undefined));
-  expect(change(waitingLimits.changesMax - 1).filter(Boolean)).toEqual([]);
-  expect(fits).toHaveBeenCalledOnce();
-  await expect(finish()).resolves.toMatchObject({ file: 1 });
+  change(15);
+  clock.advance(1);
+  expect([steps(), fits.mock.calls.length]).toEqual([[], 1]);
+  await expect(finish()).rejects.toThrow('there is no RAM for a copy');
 });

@@ -1,6 +1,6 @@
-import { after, nowMs, type Clock } from '@engram/kernel';
+import type { Clock } from '@engram/kernel';
 import { canAllocate } from '../../core/growable.js';
-import type { GuardedTable, TableReader } from '../../core/guarded-table.js';
+import type { GuardedTable, TableReader } from '../../core/table/guarded-table.js';
 import type { ExpiryTimes } from '../expiry-times.js';
 import type { SpaceState } from '../spaces/space-state.js';
 import { SegmentEncoder } from './segment-codec.js';
@@ -16,21 +16,26 @@ export interface SegmentWriterParts {
   hasRoomFor(bytes: number): boolean;
 }
 
+/** Copying this much takes about two milliseconds. */
+const copiedPerTurnBytes = 4 * 2 ** 20;
+
 /**
- * Writes the index of a space as it is now. Changes of the table wait meanwhile. If they come faster than the disk writes, each of
- * them pays for copying a part of the table in RAM. If they cannot wait any longer, the rest is copied.
+ * Writes the index of a space as it is now. Changes of the table wait meanwhile. If they cannot wait for the disk, the rest of the
+ * table is copied in RAM.
  *
- * @param work Once it is cancelled, the file is left incomplete.
+ * @param work Once it is cancelled, the file is left incomplete. Hears whether the file has postings of memories that are gone.
  */
 export async function writeSegment(
   { files, clock, expiryTimes, hasRoomFor }: SegmentWriterParts,
   file: number,
   { space, held, embedded }: SpaceState,
   table: GuardedTable,
-  work: { readonly isCancelled: boolean },
+  work: { readonly isCancelled: boolean; hasRemains: boolean },
 ): Promise<SegmentFile> {
   const complete = table.forReading();
-  if (table.isReleased) throw new Error('there is no RAM for its index');
+  if (!table.isReleased) complete.readTexts();
+  if (table.isReleased) throw new Error('there is no RAM for its index, or that was lost with a thread');
+  work.hasRemains ||= complete.postings.marks.size > 0;
   const encoder = new SegmentEncoder({
     image: complete.image(),
     unsettled: [...(held ?? [])].filter(([, { shown, stored }]) => shown !== stored).map(([id]) => id),
@@ -38,31 +43,30 @@ export async function writeSegment(
     expiryTimes: expiryTimes.of(space),
   });
   let isLost = false;
-  let mayCopy = true;
-  const copyRest = (leftMax: number): void => {
-    if (!mayCopy || encoder.restBytes <= leftMax) return;
+  /** Returns whether the table is still needed. */
+  const copy = (bytes: number): boolean => {
+    if (isLost || encoder.restBytes === 0) return false;
     try {
-      mayCopy = hasRoomFor(encoder.restBytes) && canAllocate(encoder.restBytes);
-      if (mayCopy) encoder.copyRest(leftMax);
+      isLost = work.isCancelled || !hasRoomFor(encoder.restBytes) || !canAllocate(encoder.restBytes);
+      if (!isLost) encoder.copyRest(Math.max(0, encoder.restBytes - bytes));
     } catch {
-      mayCopy = false;
+      isLost = true;
     }
+    return !isLost && encoder.restBytes > 0;
   };
+  const copyInTurns = (): void => (copy(copiedPerTurnBytes) ? clock.soon(copyInTurns) : table.leave(reader));
+  let isInHurry = false;
   const reader: TableReader = {
-    isSlow: true,
-    // The disk has the first half of the room for itself.
-    keepUp: (roomLeft) => copyRest(2 * roomLeft * encoder.bytes),
-    revoke() {
-      // The rest may have become small enough.
-      mayCopy = true;
-      copyRest(0);
-      isLost = encoder.restBytes > 0;
+    revoke: () => void copy(Infinity),
+    hurry() {
+      if (!isInHurry) clock.soon(copyInTurns);
+      isInHurry = true;
     },
   };
   const chunks = function* (): Iterable<Uint8Array> {
     for (const chunk of encoder.chunks(() => table.leave(reader))) {
-      if (isLost) throw new Error('the space changes fast, and there is no RAM for a copy of its index');
       if (work.isCancelled) return;
+      if (isLost) throw new Error('the space changes fast, and there is no RAM for a copy of its index');
       yield chunk;
     }
   };
@@ -70,29 +74,8 @@ export async function writeSegment(
   try {
     await files.write(file, encoder.bytes, chunks());
   } finally {
+    isLost = true;
     table.leave(reader);
-    applyInSteps(table, clock);
   }
   return { file, fileBytes: encoder.bytes, checksum: encoder.checksum, edition: segmentEdition };
-}
-
-/** Before the next step, the thread is idle for this many times as long as the last one took. A saturated one still idles a little. */
-const idlePerStep = 2;
-
-/**
- * Uses only idle time, or requests would queue. The writes of a busy node apply their share themselves.
- *
- * @param dueAtIdleMs The `idleMs` of the clock from which the next step may run.
- */
-function applyInSteps(table: GuardedTable, clock: Clock, dueAtIdleMs = 0): void {
-  const idleMs = clock.idleMs?.() ?? Infinity;
-  if (idleMs < dueAtIdleMs) {
-    const hasMore = table.applied !== table.accepted && !table.isReleased;
-    if (hasMore) after(clock, 1, () => applyInSteps(table, clock, dueAtIdleMs));
-    return;
-  }
-  const beganMs = nowMs(clock);
-  if (!table.applySome()) return;
-  const stepMs = nowMs(clock) - beganMs;
-  after(clock, 1, () => applyInSteps(table, clock, idleMs + idlePerStep * stepMs));
 }

@@ -1,9 +1,9 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import { isOutOfMemory } from '@engram/kernel/internal/node';
 import type { Memory } from '../../core/memory.js';
-import type { UnreadTexts } from '../../core/unread-texts.js';
-import { LazyIndex } from '../../core/lazy-index.js';
-import { MemoryTable } from '../../core/memory-table.js';
+import type { UnreadTexts } from '../../core/backlog/unread-texts.js';
+import { LazyIndex } from '../../core/small-spaces/lazy-index.js';
+import { MemoryTable } from '../../core/table/memory-table.js';
 import type { KeyVersions } from '../keyed/key-versions.js';
 import { isVersion } from '../keyed/version-ids.js';
 import type { SpacePolicy } from '../records/operation.js';
@@ -32,8 +32,10 @@ export type VectorsGone = (space: SpaceId, id?: MemoryId) => void;
 export interface SpaceHost {
   readonly unread: UnreadTexts;
   readonly onGone: VectorsGone;
-  /** Whether threads search large spaces. */
-  hasThreads(): boolean;
+  /** As in `IndexOwner`. */
+  threadsFrom(): number;
+  /** Hears that the index of a space was lost with a thread. Must not call the space. */
+  onLost(state: SpaceState): void;
   /** Hears by how much a space of this partition has grown. */
   counted(partition: number, memories: number, bytes: number): void;
   /** The spaces whose index was dropped and is not complete yet, in the order in which that happened. */
@@ -50,6 +52,8 @@ interface Dropped {
   readonly ratio: number;
   /** A rebuild has come up to this id: the index has the memories up to here, and no others. */
   upTo: MemoryId | undefined;
+  /** Whether it was lost with a thread, and is being built again. Otherwise it waits for RAM. */
+  isRecovering: boolean;
 }
 
 /** An id whose index entry stays as it is while operations change its record. */
@@ -102,8 +106,8 @@ export class SpaceState {
     return this.#index;
   }
 
-  get hasThreads(): boolean {
-    return this.#host.hasThreads();
+  get threadsFrom(): number {
+    return this.#host.threadsFrom();
   }
 
   get memories(): number {
@@ -248,7 +252,7 @@ export class SpaceState {
   /** Removes a memory that supersedes none. Returns false, without a change, if the index or one of its readers may need its text. */
   removeUnread(id: MemoryId, bytes: number): boolean {
     const { table } = this.#index;
-    if (!table || this.#next || !table.isFree || !table.asApplied.knowsTermsOf(id)) return false;
+    if (this.#next || table?.canRemoveUnread(id) !== true) return false;
     this.remove(id, placeholderOf(this.space, id), bytes);
     return true;
   }
@@ -281,6 +285,16 @@ export class SpaceState {
     }
   }
 
+  /** As `GuardedTable.sweep`. */
+  sweepIndex(): () => boolean {
+    try {
+      return this.#index.table?.sweep() ?? (() => true);
+    } catch (error) {
+      this.#changeFailed(error);
+      return () => true;
+    }
+  }
+
   #addToIndex(memory: Memory): void {
     const searchable = this.#searchable(memory);
     this.#index.add(searchable);
@@ -304,7 +318,7 @@ export class SpaceState {
   }
 
   /**
-   * Gives an empty space the index of a segment. Returns whether that had any of the changed ids. Changes nothing if it throws.
+   * Gives an empty space the index of a segment. Returns whether that has postings of memories that are gone. Changes nothing if it throws.
    *
    * @param stored The memories that those ids have now.
    */
@@ -313,9 +327,9 @@ export class SpaceState {
     table.vectors.stored = (id) => this.storedVector(id);
     // The node may have another model now.
     table.vectors.removeLate();
-    const before = table.size;
+    const written = table.size + table.postings.marks.size;
     table.removeAll(changed);
-    const hadAny = table.size < before;
+    const hadAny = table.size < written;
     let embedded = changed.has(segment.embedded!) ? undefined : segment.embedded;
     try {
       for (const memory of stored) {
@@ -402,8 +416,19 @@ export class SpaceState {
     this.release();
     [this.#index, this.#embedded, this.#peak] = [new LazyIndex(this.#host.unread, this), undefined, 0];
     this.#placeholders = undefined;
-    this.#dropped = { ratio, upTo: undefined };
+    this.#dropped = { ratio, upTo: undefined, isRecovering: false };
     this.#host.unindexed.add(this);
+  }
+
+  loseIndex(): void {
+    this.dropIndex();
+    this.#dropped!.isRecovering = true;
+    this.#host.onLost(this);
+  }
+
+  /** Whether recalls are to wait for its index. */
+  get isRecovering(): boolean {
+    return this.#dropped?.isRecovering === true;
   }
 
   /** Restores a dropped index: adds the memory that follows `indexedUpTo`. Throws if there is no RAM for it. */
@@ -413,7 +438,8 @@ export class SpaceState {
     // A damaged memory keeps its place, so that it can be replaced or forgotten like any other.
     if (memory === undefined) (this.#placeholders ??= new Set()).add(id);
     this.#enterIndex(memory ?? placeholderOf(this.space, id));
-    if (this.indexedUpTo === undefined) throw new RangeError(`an allocation failed for the index of ${this.space}`);
+    if (this.indexedUpTo === undefined && !this.isRecovering)
+      throw new RangeError(`an allocation failed for the index of ${this.space}`);
   }
 
   indexIsComplete(): void {

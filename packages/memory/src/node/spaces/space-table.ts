@@ -1,5 +1,5 @@
 import type { SpaceId } from '@engram/kernel';
-import { UnreadTexts } from '../../core/unread-texts.js';
+import { UnreadTexts } from '../../core/backlog/unread-texts.js';
 import type { SpaceRecord } from '../records/record-codec.js';
 import { SortedNames } from './sorted-names.js';
 import { SpaceState, type SpaceHost, type VectorsGone } from './space-state.js';
@@ -44,8 +44,9 @@ export class SpaceTable implements SpaceDirectory {
   /** The spaces without a complete index. */
   readonly unindexed = new Set<SpaceState>();
   readonly unread = new UnreadTexts();
-  /** Whether threads search large spaces. */
-  hasThreads = (): boolean => false;
+  /** These two are as in `SpaceHost`. */
+  threadsFrom = (): number => Infinity;
+  onLost: SpaceHost['onLost'] = () => undefined;
   readonly #states = new Map<SpaceId, SpaceState>();
   readonly #names = new SortedNames<SpaceId>();
   readonly #partitions = new Map<number, Partition>();
@@ -63,7 +64,8 @@ export class SpaceTable implements SpaceDirectory {
     this.#host = {
       unread: this.unread,
       onGone,
-      hasThreads: () => this.hasThreads(),
+      threadsFrom: () => this.threadsFrom(),
+      onLost: (state) => this.onLost(state),
       isStored,
       read,
       unindexed: this.unindexed,
