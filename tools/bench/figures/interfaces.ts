@@ -3,7 +3,7 @@ import type { BenchContext } from '../bench-context.js';
 import { createCorpus } from '../corpus.js';
 import type { Figure, Finding, Rows } from '../figure.js';
 import { storeAll } from '../filled-node.js';
-import { openInterfaces, type Calls, type Operation } from '../interfaces/calls.js';
+import { openInterfaces, type Calls, type Interfaces, type Operation } from '../interfaces/calls.js';
 import { timeCommands } from '../interfaces/commands.js';
 import { openLibrary } from '../interfaces/library.js';
 import { Workload } from '../interfaces/workload.js';
@@ -45,6 +45,7 @@ async function inSpaceOf(size: number, world: BenchContext): Promise<Rows> {
   const [interfaces, library] = [openInterfaces(node, work), await openLibrary(world.directory(), work)];
   const all = new Map<string, Series>();
   for (const operation of operations) {
+    if (operation === 'put') findings.push(await rememberBesideRecall(world, node.pid, interfaces));
     world.progress(operation);
     const labels: string[] = [];
     for (const [name, calls] of Object.entries<Calls>({ ...interfaces.calls, 'the library': library.calls })) {
@@ -55,16 +56,13 @@ async function inSpaceOf(size: number, world: BenchContext): Promise<Rows> {
       all.set(label, seriesOf(`${size}: ${label}`, pid, call));
       labels.push(label);
     }
-    const roundMs = Math.min(roundMsMax, world.sizes.roundMs);
-    for (const label of labels) await all.get(label)!.warmUp(roundMs);
-    await inTurns(world, labels, world.sizes.rounds, (label) => all.get(label)!.round(roundMs));
+    await runInTurns(world, new Map(labels.map((label) => [label, all.get(label)!])));
     const [plain, ...others] = labels.map((label) => [label, all.get(label)!.perSecond] as const);
     for (const [label, rates] of others)
       findings.push(ratioOf(`${label} ÷ HTTP`, rates, plain![1], '/s', rateAims[label]));
   }
-  const cpuOf = (ours: string, theirs: string, atMost: number): Finding =>
-    ratioOf(`CPU of ${ours} ÷ ${theirs}`, all.get(ours)!.micros, all.get(theirs)!.micros, 'µs', { atMost });
-  findings.push(cpuOf('get, a tool', 'get, HTTP', 40), cpuOf('store, a tool', 'recall, HTTP', 6));
+  const [ofTool, ofHttp] = [all.get('get, a tool')!.micros, all.get('get, HTTP')!.micros];
+  findings.push(ratioOf('CPU of get, a tool ÷ get, HTTP', ofTool, ofHttp, 'µs', { atMost: 40 }));
   interfaces.close();
   await library.close();
   await node.kill('SIGKILL');
@@ -72,6 +70,20 @@ async function inSpaceOf(size: number, world: BenchContext): Promise<Rows> {
     bars: [...all.values()].map((series) => series.bar()),
     findings: findings.map((finding) => ({ ...finding, label: `${size}: ${finding.label}` })),
   };
+}
+
+/** The two take turns, so that each round of both has about the same number of memories. */
+async function rememberBesideRecall(world: BenchContext, pid: number, { calls }: Interfaces): Promise<Finding> {
+  const remember = seriesOf('remember', pid, calls['a tool'].store!);
+  const recall = seriesOf('recall', pid, calls.HTTP.recall!);
+  await runInTurns(world, new Map(Object.entries({ remember, recall })));
+  return ratioOf('CPU of store, a tool ÷ recall, HTTP', remember.micros, recall.micros, 'µs', { atMost: 6 });
+}
+
+async function runInTurns(world: BenchContext, series: ReadonlyMap<string, Series>): Promise<void> {
+  const roundMs = Math.min(roundMsMax, world.sizes.roundMs);
+  for (const each of series.values()) await each.warmUp(roundMs);
+  await inTurns(world, [...series.keys()], world.sizes.rounds, (label) => series.get(label)!.round(roundMs));
 }
 
 function seriesOf(label: string, pid: number, call: () => Promise<unknown>): Series {
