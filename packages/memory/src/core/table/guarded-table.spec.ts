@@ -80,7 +80,7 @@ const mebibyte = 'x'.repeat(2 ** 19);
 test.each([
   ['content', 0, 1, memoryWith('long', mebibyte)],
   ['metadata', 0, 1, memoryWith('long', 'tea', { metadata: { pages: [{ text: mebibyte }] } })],
-  ['content in a large table', 600_000, 3, memoryWith('long', mebibyte)],
+  ['content in a large table', 3_000_000, 3, memoryWith('long', mebibyte)],
 ])('waiting %s hurries the readers at half of the limit, and revokes them at twice', (_, size, times, memory) => {
   const { table, reader } = beingRead([]);
   // The size is a mock, because such a table takes seconds to fill. A released table does not index the changes.
