@@ -17,6 +17,8 @@ export function watched(threads: RecallThreads) {
     ready: 0,
     jobs: [] as IndexJob[],
     running: new Set<Indexer>(),
+    /** So long the main thread has yet to block until it hears an answer. */
+    silentMs: 0,
     events: undefined as IndexerEvents | undefined,
   };
   const recallThreads: RecallThreads = {
@@ -33,7 +35,10 @@ export function watched(threads: RecallThreads) {
       indexer.running.add(thread);
       return {
         send: (job) => (indexer.jobs.push(job), thread.send(structuredClone(job))),
-        receive: (waitMs) => structuredClone(thread.receive(waitMs)),
+        receive(waitMs) {
+          indexer.silentMs -= waitMs;
+          return indexer.silentMs > 0 ? undefined : structuredClone(thread.receive(waitMs));
+        },
         end: () => (indexer.running.delete(thread), thread.end()),
       };
     },

@@ -58,16 +58,20 @@ function startWorker(name: string, role: Role): Worker {
   });
 }
 
+/** The thread keeps the process alive only while it starts or has a job. */
 function start(events: RecallThreadEvents, vectors?: VectorAccess): RecallThread {
   const signals = new JobSignals();
   const worker = startWorker('recall', { signals: signals.buffer, vectors });
   let isEnded = false;
   let lastJob = 0;
+  let unanswered = 0;
   const fail = (error: unknown): void => {
     if (!isEnded) events.failed(error);
   };
   worker.on('message', (message: readonly JobAnswer[] | 'ready') => {
     if (isEnded) return;
+    if (message !== 'ready') unanswered -= message.length;
+    if (unanswered === 0) worker.unref();
     if (message === 'ready') return events.ready();
     // One answer may make the pool end this thread.
     for (const answer of message) if (!isEnded) events.answered(answer);
@@ -78,6 +82,7 @@ function start(events: RecallThreadEvents, vectors?: VectorAccess): RecallThread
     send(job) {
       worker.postMessage(job);
       lastJob = job.number;
+      if (unanswered++ === 0) worker.ref();
     },
     interrupt: () => signals.skipUpTo(lastJob, interruptMs),
     async end() {

@@ -87,7 +87,7 @@ export class IndexThread {
 
   /** Whether new texts are to wait for more. Each job begins with cold caches, and evicts those of the main thread. */
   gathers(table: MemoryTable): boolean {
-    return table.texts.weight < indexThreadLimits.jobWeight && this.#run?.known.has(table) === true;
+    return table.texts.work < indexThreadLimits.jobWeight && this.#run?.known.has(table) === true;
   }
 
   /** Returns false if the caller is to index the texts that wait. Nothing of the table is lent then. */
@@ -105,11 +105,11 @@ export class IndexThread {
     return true;
   }
 
-  /** Lets the main thread read the text index until it next changes the table, or the turn ends. False if that takes too long. */
-  pause(table: MemoryTable, waitMs: number): boolean {
-    if (this.#run?.job !== table) return true;
+  /** Lets the main thread read the text index until it next changes the table, or the turn ends. Blocks until its job is over. */
+  pause(table: MemoryTable): void {
+    if (this.#run?.job !== table) return;
     this.#host.wake();
-    return this.#receive(waitMs);
+    this.#finishJob();
   }
 
   /**

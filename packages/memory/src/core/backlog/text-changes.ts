@@ -50,6 +50,11 @@ export class TextChanges {
     return this.#weight;
   }
 
+  /** The time that they take, in characters. Unlike in `weight`, a long text counts in full. */
+  get work(): number {
+    return Math.max(this.#weight, this.#characters);
+  }
+
   /** About their RAM. */
   get bytes(): number {
     return 2 * this.#characters + bytesPerChange * (this.#entries.length - this.#first);

@@ -27,7 +27,7 @@ export interface ReadingPace {
   isLent(table: MemoryTable): boolean;
   /** These four are as in `IndexThread`. */
   gathers(table: MemoryTable): boolean;
-  pause(table: MemoryTable): boolean;
+  pause(table: MemoryTable): void;
   takeBack(table: MemoryTable): void;
   released(table: MemoryTable): void;
   /** Runs a step after the requests that have arrived. */

@@ -38,7 +38,7 @@ export interface TableOwner {
  *
  * A change reaches the rows at once, and the `TextIndex` through a backlog. Texts wait there until there are some of them, or for later
  * turns, or for the index thread. Whatever depends on texts is only complete after `readTexts`, and may not be read while the table
- * `isLent`, unless `pauseTexts` allows it.
+ * `isLent`, except after `pauseTexts`.
  */
 export class MemoryTable implements TextReader {
   readonly timeline = new Timeline((a, b) => this.compareTimes(a, b));
@@ -304,7 +304,7 @@ export class MemoryTable implements TextReader {
 
   /** Whether `readTexts` may take long. */
   get isBehind(): boolean {
-    return this.isLent ? this.texts.weight > weightAtOnce : this.pace?.isBehind(this) === true;
+    return this.isLent ? this.texts.work > weightAtOnce : this.pace?.isBehind(this) === true;
   }
 
   /** Reads the backlog on this thread. A failure leaves a text half read, so the owner drops the table, whoever has asked. */
@@ -337,9 +337,9 @@ export class MemoryTable implements TextReader {
     return isLent;
   }
 
-  /** Whether the text index may be read, as far as it has come, until the table changes or the turn ends. */
-  pauseTexts(): boolean {
-    return (this.pace?.pause(this) ?? true) && !this.#hasLostTexts;
+  /** Lets the text index be read, as far as it has come, until the table changes or the turn ends. The owner may lose it meanwhile. */
+  pauseTexts(): void {
+    this.pace?.pause(this);
   }
 
   /** The index thread has applied the first changes of the backlog. */

@@ -212,12 +212,10 @@ function tableOf(state: SpaceState): MemoryTable | undefined {
 /** Also undefined if there is no RAM for them: a node must still forget then. */
 function matchesOf(state: SpaceState, { cue, due }: Sought): ListMatches | undefined {
   const table = tableOf(state);
-  const { tags = [], metadata, match, ...byTime } = cue;
-  const needsTexts = tags.length > 0 || (metadata ?? match) !== undefined;
-  // Without the text index, more records are read, and each of them decides.
-  const filter = needsTexts && table?.pauseTexts() === true ? cue : byTime;
+  const { tags = [], metadata, match } = cue;
+  if (tags.length > 0 || (metadata ?? match) !== undefined) table?.pauseTexts();
   try {
-    return table && state.isIndexed ? new ListMatches(table, filter, due) : undefined;
+    return table && state.isIndexed ? new ListMatches(table, cue, due) : undefined;
   } catch (error) {
     if (isOutOfMemory(error)) return undefined;
     throw error;

@@ -23,9 +23,6 @@ export const backlogWeightMost = 4 * backlogWeightMax;
 /** A table that stays behind gets another `turnMs` after each so many turns, so that steady writes cannot starve its recalls. */
 const patientTurns = 256;
 
-/** A list waits so long for the job of the index thread. Then it reads more records instead. */
-const pauseMsMax = 50;
-
 /** Fake timers in a host's test would discard the one pending callback, and no index would catch up again. */
 const realImmediate = setImmediate;
 
@@ -104,8 +101,8 @@ export class IndexingPace implements ReadingPace {
     return this.thread?.gathers(table) === true;
   }
 
-  pause(table: MemoryTable): boolean {
-    return this.thread?.pause(table, pauseMsMax) ?? true;
+  pause(table: MemoryTable): void {
+    this.thread?.pause(table);
   }
 
   takeBack(table: MemoryTable): void {

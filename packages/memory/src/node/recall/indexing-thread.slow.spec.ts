@@ -81,8 +81,8 @@ test.each([
   expect(store.indexes.missing).toBe(0);
 });
 
-test('a recall that waits for the index thread keeps a process alive, and the idle thread does not', async () => {
+test('a recall that waits for threads keeps a process alive, and idle threads do not', async () => {
   const child = fileURLToPath(new URL('../../../test/indexing-child.ts', import.meta.url));
   const { stdout } = await promisify(execFile)(process.execPath, [...process.execArgv, child], { timeout: 50_000 });
-  expect(JSON.parse(stdout)).toEqual(['m5199', true, 1]);
+  expect(JSON.parse(stdout)).toEqual(['m5199', true, 1, 1, 1]);
 });

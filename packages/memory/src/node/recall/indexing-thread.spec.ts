@@ -3,6 +3,7 @@ import { longText } from '../../../test/long-texts.js';
 import { recalled } from '../../../test/pooled-recalls-fixtures.js';
 import { apply, forgotten, idOf, put, range, space, stored } from '../../../test/segment-fixtures.js';
 import { copyOfDisk, threadedStore, watchEnd } from '../../../test/threaded-store.js';
+import { IndexThread } from '../../core/backlog/index-thread.js';
 import { limitAllocations } from '../../core/growable.js';
 import { poolLimits, tickMs } from '../../core/pool/recall-pool.js';
 import { GuardedTable } from '../../core/table/guarded-table.js';
@@ -95,18 +96,63 @@ test('keys that are put again and again use the ordinals that the thread has swe
   expect(step).not.toHaveBeenCalled();
 });
 
-test.each([1, 'hangs'])(
-  'a list is complete and exact beside a job (%s), and leaves the backlog to the thread',
-  async (fate) => {
-    const { store, table, rebuilds } = await inJob(fate);
+test.each([0, 8])(
+  'a list has a full page after a job of %i ticks, and leaves the backlog to the thread',
+  async (ticks) => {
+    const { store, table, indexer, rebuilds } = await inJob(1, { listScanMax: 80 });
     apply(store, [forgotten(100)]);
-    const find = vi.spyOn(table.asApplied.vocabulary, 'find');
-    for (const order of ['id', 'newest'])
-      expect(idsOf(store.list(space, { tag: 'zoo', order, limit: 100 }).memories)).toEqual(allZebras.slice(1));
+    indexer.silentMs = ticks * tickMs;
+    for (const order of ['id', 'oldest'])
+      expect(idsOf(store.list(space, { tag: 'zoo', order, limit: 75 }).memories)).toEqual(allZebras.slice(1));
     expect([table.asApplied.isLent, rebuilds.mock.calls.length]).toEqual([true, 0]);
-    expect(find.mock.calls.length > 0).toBe(fate !== 'hangs');
   },
 );
+
+test('a list reads the records if the thread hangs', async () => {
+  const { store, rebuilds } = await inJob('hangs');
+  for (const order of ['id', 'newest'])
+    expect(idsOf(store.list(space, { tag: 'zoo', order, limit: 100 }).memories)).toEqual(allZebras);
+  expect(rebuilds).toHaveBeenCalledOnce();
+});
+
+/** It is as quick to read as a long text can be. */
+const longZebra = stored(500, `zebra${' '.repeat(300_000)}lion`, { tags: ['zoo'] });
+
+test('a recall whose hold a list has ended waits for a long text without blocking', async () => {
+  const { store, table, fates, find, until, pass } = await withIndexer();
+  const takeBack = vi.spyOn(IndexThread.prototype, 'takeBack');
+  fates.push(50);
+  apply(store, [longZebra]);
+  const found = find('lion');
+  await pass(0);
+  apply(store, [stored(501)]);
+  expect(table.waitingBytes).toBeGreaterThan(0);
+
+  store.list(space, { order: 'newest', limit: 1 });
+
+  await pass(1);
+  expect(takeBack).not.toHaveBeenCalled();
+  expect((await until(found)).hits[0].id).toBe(idOf(500));
+});
+
+test.each([
+  ['in the backlog', () => undefined],
+  ['behind a search', (table, search) => table.enter(search)],
+])('a segment waits for a long text that is %s', async (_, hold) => {
+  const { store, table, tables, fates, until, pass } = await withIndexer({ segmentFromMemories: 101 });
+  const search = { revoke() {} };
+  hold(table, search);
+  fates.push(500);
+  apply(store, [longZebra]);
+  const takeBack = vi.spyOn(IndexThread.prototype, 'takeBack');
+
+  await until(store.flush());
+
+  expect(takeBack).not.toHaveBeenCalled();
+  table.leave(search);
+  for (const ms of Array(40).fill(300)) await pass(ms);
+  expect(tables.segmentFiles.size).toBe(1);
+});
 
 test('the thread goes on after a list has taken its answer', async () => {
   const { store, table, pass } = await inJob(1);

@@ -1,4 +1,5 @@
 import { after, nowMs, type MemoryId, type SpaceId } from '@engram/kernel';
+import { weightAtOnce } from '../../core/backlog/unread-texts.js';
 import type { GuardedTable } from '../../core/table/guarded-table.js';
 import type { Overlay, PendingRecord } from '../database/overlay.js';
 import { isVersion } from '../keyed/version-ids.js';
@@ -212,8 +213,8 @@ export class SegmentKeeper {
       const { table } = state.index;
       // Its image would read all texts in one turn.
       if (table?.asApplied.isBehind === true) continue;
-      // Or apply all changes that have waited for the last segment.
-      if (table?.isCatchingUp === true && !this.#isClosed) continue;
+      // Or apply all changes that have waited for the last segment, or for a recall.
+      if (table !== undefined && isSlowToApply(table) && !this.#isClosed) continue;
       this.#candidates.delete(space);
       if (table === undefined || !state.fitsSegment || countsOf(state) === undefined) continue;
       const writing: Writing = (this.#writing = { space, isCancelled: false, hasRemains: false });
@@ -286,6 +287,11 @@ function idsToIndex(records: readonly (readonly [MemoryId, PendingRecord])[]): n
   let count = 0;
   for (const [id, { kind }] of records) if (kind !== 'removed' || !isVersion(id)) count++;
   return count;
+}
+
+/** A character takes two bytes. */
+function isSlowToApply({ isCatchingUp, waitingBytes }: GuardedTable): boolean {
+  return isCatchingUp || waitingBytes > 2 * weightAtOnce;
 }
 
 function showsRemoved({ held }: SpaceState): boolean {
