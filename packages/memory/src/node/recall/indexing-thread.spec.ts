@@ -139,11 +139,11 @@ test.each([
   ['in the backlog', () => undefined],
   ['behind a search', (table, search) => table.enter(search)],
 ])('a segment waits for a long text that is %s', async (_, hold) => {
-  const { store, table, tables, fates, until, pass } = await withIndexer({ segmentFromMemories: 101 });
+  const { store, table, tables, fates, until, pass } = await withIndexer({ segmentFromMemories: 13 });
   const search = { revoke() {} };
   hold(table, search);
   fates.push(500);
-  apply(store, [longZebra]);
+  apply(store, [...zebras(100, 105), longZebra]);
   const takeBack = vi.spyOn(IndexThread.prototype, 'takeBack');
 
   await until(store.flush());
