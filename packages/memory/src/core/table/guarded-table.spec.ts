@@ -78,21 +78,24 @@ test('asking what is superseded revokes the readers only if a change that waits 
 const mebibyte = 'x'.repeat(2 ** 19);
 
 test.each([
-  ['content', 0, 1, memoryWith('long', mebibyte)],
-  ['metadata', 0, 1, memoryWith('long', 'tea', { metadata: { pages: [{ text: mebibyte }] } })],
-  ['content in a large table', 3_000_000, 3, memoryWith('long', mebibyte)],
-])('waiting %s hurries the readers at half of the limit, and revokes them at twice', (_, size, times, memory) => {
-  const { table, reader } = beingRead([]);
-  // The size is a mock, because such a table takes seconds to fill. A released table does not index the changes.
-  vi.spyOn(table.asApplied, 'size', 'get').mockReturnValue(size);
-  table.release();
-  const addUntilCalled = (call) => {
-    while (call.mock.calls.length === 0 && table.accepted < 200) table.add(memory);
-    return table.accepted;
-  };
-  expect(backlogBytesMax(size)).toBe(times * 16 * 2 ** 20);
-  expect([addUntilCalled(reader.hurry), addUntilCalled(reader.revoke)]).toEqual([8 * times, 32 * times]);
-});
+  ['content', 0, 4, memoryWith('long', mebibyte)],
+  ['metadata', 0, 4, memoryWith('long', 'tea', { metadata: { pages: [{ text: mebibyte }] } })],
+  ['content in a large table', 3 * 2 ** 20, 48, memoryWith('long', mebibyte)],
+])(
+  'waiting %s hurries the readers at half of the limit, and revokes them 28 MiB beyond it',
+  (_, size, limit, memory) => {
+    const { table, reader } = beingRead([]);
+    // The size is a mock, because such a table takes seconds to fill. A released table does not index the changes.
+    vi.spyOn(table.asApplied, 'size', 'get').mockReturnValue(size);
+    table.release();
+    const addUntilCalled = (call) => {
+      while (call.mock.calls.length === 0 && table.accepted < 200) table.add(memory);
+      return table.accepted;
+    };
+    expect(backlogBytesMax(size)).toBe(limit * 2 ** 20);
+    expect([addUntilCalled(reader.hurry), addUntilCalled(reader.revoke)]).toEqual([limit / 2, limit + 28]);
+  },
+);
 
 const numbered = (count, from = 0) =>
   Array.from({ length: count }, (_, at) => memoryWith(`m${from + at}`, 'tea', { embedding: east }));

@@ -13,8 +13,12 @@ import { WaitingChanges, type Change, type Row } from './waiting-changes.js';
 export interface TableReader {
   /** The table is about to change. Returns once this reader has stopped, and must not call the table. */
   revoke(): void;
-  /** For a reader that takes seconds, and reads no records: somebody waits, so it is to leave soon. Must not call the table. */
-  hurry?(): void;
+  /**
+   * For a reader that takes seconds, and reads no records: it is to leave soon. Must not call the table.
+   *
+   * @param isAwaited Whether a reader or a writer waits already.
+   */
+  hurry?(isAwaited: boolean): void;
 }
 
 /** Who sends readers to a table. Neither call may call the table. */
@@ -37,6 +41,8 @@ export interface IndexOwner extends TableOwner {
 const sharedWhileBelow = 40_000;
 /** By so many the waiting changes become fewer in each turn. Their rows take about a millisecond. */
 export const changesPerTurn = 256;
+/** So far beyond `backlogBytesMax`, the readers are revoked. Only writes that were under way, or a replica's, get there. */
+const excessBytesMax = 28 * 2 ** 20;
 
 const absent: Row = { isPresent: false, hasVector: false, hasTermList: false };
 
@@ -220,7 +226,7 @@ export class GuardedTable {
       return true;
     }
     if (!this.#nextReaders.includes(reader)) this.#nextReaders.push(reader);
-    this.#hurryReaders();
+    this.#hurryReaders(true);
     return false;
   }
 
@@ -268,14 +274,13 @@ export class GuardedTable {
     const waiting = (this.#waiting ??= new WaitingChanges());
     waiting.push(change, kept);
     waiting.maySupersede ||= kept !== undefined && supersededBy(kept) !== undefined;
-    const filled = waiting.bytes / backlogBytesMax(this.#table.size);
-    // At 1, writers wait. Only those that cannot, such as a replica's, get further.
-    if (filled > 2) this.forReading();
-    else if (filled > 1 / 2) this.#hurryReaders();
+    const bytesMax = backlogBytesMax(this.#table.size);
+    if (waiting.bytes > bytesMax + excessBytesMax) this.forReading();
+    else if (waiting.bytes > bytesMax / 2) this.#hurryReaders(waiting.bytes > bytesMax);
   }
 
-  #hurryReaders(): void {
-    for (const reader of this.#readers) reader.hurry?.();
+  #hurryReaders(isAwaited: boolean): void {
+    for (const reader of this.#readers) reader.hurry?.(isAwaited);
   }
 
   #revoke(): void {

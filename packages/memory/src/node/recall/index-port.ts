@@ -17,8 +17,8 @@ export interface IndexPort {
 
 type Reply = IndexAnswer | { readonly error: unknown };
 
-/** So long the main thread may have to wait for a text index. */
-const jobMs = 10;
+/** So long a filtered list may have to wait. Between two jobs, the thread waits for a turn of the main thread. */
+const jobMs = 25;
 
 /** On the index thread. */
 export function serveIndexJobs({ port, replies }: IndexPort): void {

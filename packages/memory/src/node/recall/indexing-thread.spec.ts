@@ -247,7 +247,7 @@ test('an idle index thread ends, and leaves no timer', async () => {
   expect([indexer.running.size, clock.pending]).toEqual([0, 0]);
 });
 
-/** 128 of them take a little over 16 MiB of RAM. */
+/** 32 of them take a little over 4 MiB of RAM. */
 const heavy = (number) => stored(number, 'zebra', { metadata: { notes: 'x'.repeat(65_500) } });
 
 test.each([
@@ -261,9 +261,9 @@ test.each([
   // Its end would wake the writers too.
   world.indexer.events.failed(new Error('killed'));
   table.enter(world.search);
-  apply(store, range(100, 227).map(heavy));
+  apply(store, range(100, 131).map(heavy));
   expect(store.indexes.caughtUp(space)).toBeUndefined();
-  apply(store, [heavy(227)]);
+  apply(store, [heavy(131)]);
   const isReleased = watchEnd(store.indexes.caughtUp(space));
   await pass(0);
   expect(isReleased()).toBe(false);
@@ -286,7 +286,7 @@ test.each([
   expect(store.indexes.caughtUp(space)).toBeUndefined();
   // The size is a mock, because so many texts take a second to index.
   const { texts } = table.asApplied;
-  vi.spyOn(texts, 'bytes', 'get').mockImplementation(() => (texts.weight > 0 ? 2 ** 24 + 1 : 0));
+  vi.spyOn(texts, 'bytes', 'get').mockImplementation(() => (texts.weight > 0 ? 2 ** 22 + 1 : 0));
   const isReleased = watchEnd(store.indexes.caughtUp(space));
   await pass(100);
   expect(isReleased()).toBe(false);

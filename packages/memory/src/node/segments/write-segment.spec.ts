@@ -49,7 +49,7 @@ function writingToSlowDisk(hasRoom = true) {
 }
 
 test.each([
-  ['changes that come faster than the disk writes', ({ change }) => change(8)],
+  ['changes that come faster than the disk writes', ({ change }) => change(2)],
   ['a reader behind a change', ({ change, table }) => (change(1), table.enter({ revoke() {} }))],
 ])('for %s, the table is copied over several turns, and then let go', async (_, urge) => {
   const writing = writingToSlowDisk();
@@ -69,20 +69,20 @@ test('for a reader that cannot wait, the table is copied at once', async () => {
   await expect(finish()).resolves.toMatchObject({ fileBytes: 16 * mebibyte });
 });
 
-test.each([true, false])(
-  'nothing is copied or given up while half of the room for changes is left (RAM: %s)',
-  async (hasRoom) => {
-    const { table, change, clock, steps, finish } = writingToSlowDisk(hasRoom);
-    change(7);
-    clock.advance(1);
-    await expect(finish()).resolves.toMatchObject({ file: 1 });
-    expect([steps(), table.applied]).toEqual([[], 7]);
-  },
-);
+test.each([
+  ['half of the room for changes is left', true, 1],
+  ['there is no RAM for a copy, and no writer waits', false, 3],
+])('nothing is copied or given up while %s', async (_, hasRoom, changes) => {
+  const { table, change, clock, steps, finish } = writingToSlowDisk(hasRoom);
+  change(changes);
+  clock.advance(1);
+  await expect(finish()).resolves.toMatchObject({ file: 1 });
+  expect([steps(), table.applied]).toEqual([[], changes]);
+});
 
 test('without RAM for a copy, a segment that is in the way is given up', async () => {
   const { table, change, clock, steps, finish } = writingToSlowDisk(false);
-  change(8);
+  change(4);
   clock.advance(1);
   expect([steps(), table.isFree]).toEqual([[], true]);
   await expect(finish()).rejects.toThrow('there is no RAM for a copy');
@@ -102,8 +102,8 @@ test('a copy that an rlimit has no room for is not begun, and not asked for with
   const { change, clock, steps, finish } = writingToSlowDisk();
   limitAllocations((bytes) => bytes < 16 * mebibyte || fits());
   onTestFinished(() => limitAllocations(undefined));
-  change(15);
+  change(3);
   clock.advance(1);
   expect([steps(), fits.mock.calls.length]).toEqual([[], 1]);
-  await expect(finish()).rejects.toThrow('there is no RAM for a copy');
+  await expect(finish()).resolves.toMatchObject({ file: 1 });
 });

@@ -43,11 +43,12 @@ export async function writeSegment(
     expiryTimes: expiryTimes.of(space),
   });
   let isLost = false;
+  const canCopy = (): boolean => hasRoomFor(encoder.restBytes) && canAllocate(encoder.restBytes);
   /** Returns whether the table is still needed. */
   const copy = (bytes: number): boolean => {
     if (isLost || encoder.restBytes === 0) return false;
     try {
-      isLost = work.isCancelled || !hasRoomFor(encoder.restBytes) || !canAllocate(encoder.restBytes);
+      isLost = work.isCancelled || !canCopy();
       if (!isLost) encoder.copyRest(Math.max(0, encoder.restBytes - bytes));
     } catch {
       isLost = true;
@@ -56,11 +57,15 @@ export async function writeSegment(
   };
   const copyInTurns = (): void => (copy(copiedPerTurnBytes) ? clock.soon(copyInTurns) : table.leave(reader));
   let isInHurry = false;
+  let lacksRoom = false;
   const reader: TableReader = {
     revoke: () => void copy(Infinity),
-    hurry() {
-      if (!isInHurry) clock.soon(copyInTurns);
+    hurry(isAwaited) {
+      if (isInHurry) return;
+      // Without RAM for a copy, the disk has the time until somebody waits.
+      if (!isAwaited && (lacksRoom ||= !canCopy())) return;
       isInHurry = true;
+      clock.soon(copyInTurns);
     },
   };
   const chunks = function* (): Iterable<Uint8Array> {
