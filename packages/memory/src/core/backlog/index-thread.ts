@@ -186,8 +186,15 @@ export class IndexThread {
         },
         failed: (error) => this.#fail(error),
       });
-      const [known, activeAtTick] = [new WeakMap<MemoryTable, Known>(), this.#tick];
-      this.#run = { indexer, known, activeAtTick, tables: 0, isReady: false, job: undefined, garbageBytes: 0 };
+      this.#run = {
+        indexer,
+        known: new WeakMap(),
+        tables: 0,
+        isReady: false,
+        job: undefined,
+        activeAtTick: this.#tick,
+        garbageBytes: 0,
+      };
     } catch (error) {
       this.#fail(error);
     }

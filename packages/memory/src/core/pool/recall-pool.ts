@@ -104,7 +104,8 @@ export class RecallPool implements TableWatcher {
       isRevoked: false,
       worker: undefined,
       revoke: () => {
-        job.isRevoked = job.staysHere = true;
+        job.isRevoked = true;
+        job.staysHere = true;
         this.#interrupt(job.worker);
         this.#host.wake();
       },

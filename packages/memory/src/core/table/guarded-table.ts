@@ -300,7 +300,8 @@ export class GuardedTable {
 
   #applyAllBut(left: number): void {
     assert(this.#readers.length === 0, 'no reader holds a table that changes');
-    const [waiting, table] = [this.#waiting!, this.#table];
+    const waiting = this.#waiting!;
+    const table = this.#table;
     const { size, vectors } = this;
     try {
       for (; waiting.length > left && !this.#isReleased; this.#applied++) waiting.shift()(table);

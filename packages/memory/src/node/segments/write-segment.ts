@@ -63,7 +63,8 @@ export async function writeSegment(
     hurry(isAwaited) {
       if (isInHurry) return;
       // Without RAM for a copy, the disk has the time until somebody waits.
-      if (!isAwaited && (lacksRoom ||= !canCopy())) return;
+      lacksRoom ||= !isAwaited && !canCopy();
+      if (lacksRoom && !isAwaited) return;
       isInHurry = true;
       clock.soon(copyInTurns);
     },
