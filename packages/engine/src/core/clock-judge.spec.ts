@@ -112,3 +112,19 @@ test.each([
   now.wallMs -= ms;
   expect(judge.doubt(now)).toContain(`has jumped ${span} back`);
 });
+
+test.each([
+  ['its own jump', yearMs, [right], startMs],
+  ['the clock of one other node', 0, [{ ...right, offsetMs: startMs + yearMs }], startMs],
+  ['a jump that the majority lacks', yearMs, [right, right], startMs],
+  ['a jump that the majority shares', yearMs, [{ offsetMs: startMs + yearMs, isSteady: false }], startMs + yearMs],
+  ['a jump of the only node', yearMs, [], startMs + yearMs],
+])(
+  'after %s, memories are hidden by the time of a majority, or else by the one that was believed',
+  (_, byMs, others, ms) => {
+    const { now, judge } = machine();
+    now.wallMs += byMs;
+    judge.compare(now, others);
+    expect(judge.comparedMs(now)).toBe(ms);
+  },
+);

@@ -82,9 +82,10 @@ export class ClockJudge {
     return agree(stampMs, believedMs) ? stampMs : believedMs;
   }
 
-  /** The time by which a node of a cluster hides memories. A jump counts once the clock has been compared with the others. */
+  /** The time by which a node of a cluster hides memories. It leaves the time that was believed only for that of a majority. */
   comparedMs(reading: ClockReading): number {
-    return this.#voteOn(offsetOf(reading)) === undefined ? this.believedMs(reading) : this.stampMs(reading);
+    const hasMajority = this.#voteOn(offsetOf(reading))?.majorityMs !== undefined;
+    return hasMajority ? this.stampMs(reading) : this.believedMs(reading);
   }
 
   /** What is wrong with the clock. Undefined if nothing is. */

@@ -23,3 +23,15 @@ test.each([
   clock.advance(100);
   expect(await join.mock.calls[0][0]()).toEqual(expected);
 });
+
+test.each([
+  ['has no other node', ['a'], []],
+  ['is cut off', ['a', 'b', 'c'], undefined],
+])('a node is its own majority only if it is alone: one that %s', async (_, ids, expected) => {
+  const join = vi.fn();
+  const roster = ids.map((id) => ({ id }));
+  const driver = { answerCall() {}, card: { id: 'a' }, isAlive: () => false, links: {}, map: () => ({ roster }) };
+  const exchange = new TimeExchange(driver, { join, compare() {}, compareIfJumped() {} }, new ManualClock());
+  onTestFinished(() => exchange.close());
+  expect(await join.mock.calls[0][0]()).toEqual(expected);
+});

@@ -66,7 +66,8 @@ export class TimeExchange {
     const answers = await Promise.all(peers.slice(0, askedMax).map((peer) => this.#ask(peer)));
     this.#hasHeard ||= answers.length > 0 && !answers.includes('silent');
     const told = answers.filter((answer) => typeof answer !== 'string');
-    return told.length === 0 && answers.includes('silent') ? undefined : told;
+    // A node that is cut off is no majority.
+    return told.length === 0 && roster.some((id) => id !== self) ? undefined : told;
   }
 
   async #ask(peer: NodeId): Promise<ToldTime | 'silent'> {

@@ -14,7 +14,7 @@ export interface GuardedClockParts {
   readonly log: Log | undefined;
 }
 
-/** The clocks of other nodes. Empty if none can tell its time, undefined if those that can do not answer. */
+/** The clocks of other nodes. Empty if there are none, undefined if none answers. */
 export type AskTimes = () => Promise<readonly ToldTime[] | undefined>;
 
 /** How many rounds of expiry a jump stops at most: an hour by default. */
