@@ -25,7 +25,7 @@ export class IndexingThread {
     this.#threads = threads;
     this.#clock = clock;
     pace.thread = this.#thread = new IndexThread({
-      memoriesMin: threads.memoriesMin,
+      memoriesMin: threads.startIndexer ? threads.memoriesMin : Infinity,
       startWeight: threads.sharesWork ? startWeight : 0,
       start: (events) => this.#start(events),
       // Only the main thread can check an allocation against an rlimit.
@@ -51,7 +51,7 @@ export class IndexingThread {
 
   #start(events: IndexerEvents): Indexer {
     this.#stopTicks ??= every(this.#clock, tickMs, () => this.#tick());
-    const indexer = this.#threads.startIndexer(events);
+    const indexer = this.#threads.startIndexer!(events);
     const end = (): void => {
       const ending: Promise<void> = Promise.resolve(indexer.end()).then(() => void this.#ending.delete(ending));
       this.#ending.add(ending);

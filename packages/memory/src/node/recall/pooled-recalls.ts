@@ -20,8 +20,8 @@ export interface RecallThreads {
   readonly sharesWork: boolean;
   /** @internal */
   start(events: RecallThreadEvents, vectors?: VectorAccess): RecallThread;
-  /** @internal */
-  startIndexer(events: IndexerEvents): Indexer;
+  /** Without it, the main thread indexes. @internal */
+  startIndexer?(events: IndexerEvents): Indexer;
   /** Hears that a thread has died, hung or not started. No write is lost by that. */
   readonly onFailure?: ((error: unknown) => void) | undefined;
 }
@@ -31,13 +31,10 @@ export const noThreads: RecallThreads = {
   count: 0,
   memoriesMin: Infinity,
   sharesWork: true,
-  start: refuseStart,
-  startIndexer: refuseStart,
+  start() {
+    throw new Error('this store has no threads');
+  },
 };
-
-function refuseStart(): never {
-  throw new Error('this store has no threads');
-}
 
 /** With more than one write in this time, the main thread is kept free for them, for as long again. */
 const busyMs = 20;
