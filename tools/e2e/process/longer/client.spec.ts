@@ -47,7 +47,9 @@ test.each([{ release: undefined }, { release: lastRelease }])(
           if (caller === 0 && round === rounds / 2) void nodes[2]!.kill('SIGKILL');
           const stored = await memory.remember(`note ${round}`, { space, ack: 'quorum' });
           if (round % 5 !== 0) continue;
-          expect(await memory.get(stored.id, { space })).toEqual(stored);
+          // At `any`, a replica that has the write may still be behind, and says so.
+          const { partial: _partial, ...found } = (await memory.get(stored.id, { space }))!;
+          expect(found).toEqual(stored);
         }
         expect((await memory.list({ space })).memories).toHaveLength(rounds);
       }),
