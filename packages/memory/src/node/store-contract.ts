@@ -188,6 +188,11 @@ export interface MemoryStore {
    * has the reason.
    */
   flush(): Promise<void>;
+  /**
+   * While it is, a commit begins as soon as the last one has ended. Each needs new pages for all that it changes, and frees the old
+   * ones only for later commits. @internal
+   */
+  setShortOfDisk(isShort: boolean): void;
   /** The size of the uncommitted backlog. Check it before accepting new work. */
   backlog(): Backlog;
   /** Whether commits succeed. */

@@ -29,6 +29,7 @@ async function guarding(freeMiB: number, { logBytes = 0, reusableBytes = 0 } = {
   const store = {
     backlog: () => ({ bytes: 0, operations: 0 }),
     status: () => ({ state: 'ok' }),
+    setShortOfDisk: vi.fn(),
     purge: { usage: () => ({ usedBytes: 0, reusableBytes, copiedBytes: 0 }) },
   };
   const log = { status: () => ({ state: 'accepting', bytes: logBytes, queuedBytes: 0 }) };
@@ -43,8 +44,15 @@ async function guarding(freeMiB: number, { logBytes = 0, reusableBytes = 0 } = {
   } as never);
   await guard.open();
   const levelAfter = async (ms: number) => (clock.advance(ms), await nextTurn(), guard.level);
-  return { guard, disk, logger, purge, levelAfter };
+  return { guard, disk, logger, purge, store, levelAfter };
 }
+
+test('the store commits in small steps while the disk is full, and only then', async () => {
+  const { disk, store, levelAfter } = await guarding(5);
+  expect(store.setShortOfDisk).not.toHaveBeenCalled();
+  for (disk.freeMiB of [1.9, 1.9, 5]) await levelAfter(1_000);
+  expect(store.setShortOfDisk.mock.calls).toEqual([[true], [false]]);
+});
 
 test('stores are counted between readings, refused beyond their room, and resume with half a step to spare', async () => {
   const { guard, disk, logger, levelAfter } = await guarding(5);

@@ -13,7 +13,7 @@ export interface DiskGuardParts {
   readonly directory: string;
   readonly files: LogFileSystem;
   readonly log: Pick<WriteAheadLog, 'status'>;
-  readonly store: Pick<MemoryStore, 'backlog' | 'purge' | 'status'>;
+  readonly store: Pick<MemoryStore, 'backlog' | 'purge' | 'setShortOfDisk' | 'status'>;
   readonly purge: () => Pick<LocalPurge, 'hasten' | 'rollLog' | 'trimLog'>;
   readonly clock: Clock;
   readonly logger: Log | undefined;
@@ -191,6 +191,7 @@ export class DiskGuard implements StorageRoom {
   #becomeFull(): void {
     if (!this.#isFull) {
       this.#isFull = true;
+      this.#parts.store.setShortOfDisk(true);
       this.#parts.logger?.warn(
         { ...this.#reading },
         'the disk is full; stores are refused, while forgetting, deleting spaces and purging work',
@@ -218,6 +219,7 @@ export class DiskGuard implements StorageRoom {
     if (this.#budget.forStores < 0) return this.#becomeFull();
     if (!this.#isFull || this.#isLent) return;
     this.#isFull = this.#hasRolled = this.#hasReleased = false;
+    store.setShortOfDisk(false);
     this.#refusedReplicaAtMs = -Infinity;
     this.#budget = budgetOf(this.#reading, false);
     logger?.info({}, 'the disk has room for stores again');

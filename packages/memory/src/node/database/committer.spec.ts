@@ -29,6 +29,20 @@ describe('committer', () => {
     expect(committer.durableLsn).toBe(1);
   });
 
+  test('a store that is short of disk commits without a pause, until it has room again', async () => {
+    const { committer, disk, apply } = committerOn();
+    apply(1);
+    committer.setShortOfDisk(true);
+    apply(2);
+    await disk.settle();
+    await disk.settle();
+    expect(disk.attempts).toEqual([1, 2]);
+    committer.setShortOfDisk(false);
+    apply(3);
+    await advance(199);
+    expect(disk.attempts).toEqual([1, 2]);
+  });
+
   test('operations of a running commit stay readable, and later ones go into the next commit', async () => {
     const { committer, disk, apply } = committerOn();
     apply(1);

@@ -43,6 +43,7 @@ export class Committer {
   #failures = 0;
   #cancelTimer: (() => void) | undefined;
   #closed = false;
+  #isShortOfDisk = false;
 
   constructor(target: CommitTarget, options: ResolvedStoreOptions, durableLsn: number, hooks: CommitHooks = {}) {
     this.#hooks = hooks;
@@ -104,6 +105,12 @@ export class Committer {
     return [...merged].filter(([id]) => after === undefined || id > after).sort(([a], [b]) => (a < b ? -1 : 1));
   }
 
+  /** As in `MemoryStore`. */
+  setShortOfDisk(isShort: boolean): void {
+    this.#isShortOfDisk = isShort;
+    this.schedule();
+  }
+
   /** Schedules a commit of the pending operations, immediately if there are many. */
   schedule(): void {
     if (
@@ -113,7 +120,8 @@ export class Committer {
       this.#status.state === 'failed'
     )
       return;
-    if (this.#status.state === 'ok' && this.#overlay.operations >= this.#options.flushAtOperations) {
+    const isDue = this.#isShortOfDisk || this.#overlay.operations >= this.#options.flushAtOperations;
+    if (this.#status.state === 'ok' && isDue) {
       this.#commitInBackground();
     } else {
       this.#cancelTimer ??= after(this.#options.clock ?? backgroundClock, this.#pauseMs(), () =>
