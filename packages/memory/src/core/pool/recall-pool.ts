@@ -126,7 +126,10 @@ export class RecallPool implements TableWatcher {
     let answersLeft = Number(mayAnswer);
     const left = waiting.filter((job) => {
       const { request } = job;
-      if (!request.inTime() || request.table.isReleased) return void this.#finish(job, undefined);
+      if (!request.inTime() || request.table.isReleased) {
+        this.#finish(job, undefined);
+        return false;
+      }
       const place = this.#place(job);
       if (place === 'thread' || place === 'later') return place === 'later';
       if (answersLeft-- > 0) return void this.#answerHere(job);

@@ -42,9 +42,9 @@ export interface StorePurgeParts {
   readonly spaces: SpaceTable;
   readonly segments: Pick<SegmentKeeper, 'purge' | 'hasRemains'> | undefined;
   readonly pace: Pick<IndexingPace, 'allCaughtUp' | 'until'>;
-  readonly indexing?: Pick<IndexingThread, 'end'> | undefined;
+  readonly indexing: Pick<IndexingThread, 'end'>;
   readonly clock: Clock | undefined;
-  readonly pool?: Pick<PooledRecalls, 'endThreads' | 'withFileClosed'> | undefined;
+  readonly pool: Pick<PooledRecalls, 'endThreads' | 'withFileClosed'>;
   /** @throws EngramError `shutting_down` */
   flush(): Promise<void>;
   /** The memories of a space, a few at a time. Each page is read when it is asked for. */
@@ -64,9 +64,9 @@ export function storePurgeOf(parts: StorePurgeParts): StorePurge {
     // Before the rewrite, because that ends the debt.
     await parts.segments?.purge();
     const rewrite = async (): Promise<void> => database.rewrite?.(signal, !mustShrink);
-    await (parts.pool?.withFileClosed(rewrite) ?? rewrite());
+    await parts.pool.withFileClosed(rewrite);
     await rebuildIndexes(parts, signal);
-    await Promise.all([parts.pool?.endThreads(), parts.indexing?.end()]);
+    await Promise.all([parts.pool.endThreads(), parts.indexing.end()]);
   };
   return {
     get isOwed() {

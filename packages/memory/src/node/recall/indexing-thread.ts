@@ -24,7 +24,7 @@ export class IndexingThread {
   constructor(threads: RecallThreads, pace: IndexingPace, hasRoom: () => boolean, clock: Clock = backgroundClock) {
     this.#threads = threads;
     this.#clock = clock;
-    pace.thread = this.#thread = new IndexThread({
+    this.#thread = new IndexThread({
       memoriesMin: threads.startIndexer ? threads.memoriesMin : Infinity,
       startWeight: threads.sharesWork ? startWeight : 0,
       start: (events) => this.#start(events),
@@ -35,6 +35,7 @@ export class IndexingThread {
       handBack: (table) => pace.readLater(table),
       onFailure: (error) => threads.onFailure?.(error),
     });
+    pace.thread = this.#thread;
   }
 
   /** Resolves when the thread has freed what it kept. Another is started when it is needed. */
