@@ -60,7 +60,7 @@ test('the calls of a store refuse an unknown option', () =>
         ...['checkCapacity', 'apply', 'merge', 'withDimension'],
         ...['readSnapshot', 'snapshotParts', 'fingerprints', 'read', 'lookup', 'latestVersion', 'generationOf'],
         ...['backlog', 'status', 'damaged', 'conflicts', 'conflict', 'spaces', 'space', 'storedUntil', 'expired'],
-        ...['idempotencyMarkOf', 'findIdempotencyRecord', 'conflictsAsOf'],
+        ...['idempotencyMarkOf', 'findIdempotencyRecord', 'conflictsAsOf', 'setShortOfDisk'],
       ],
     ).finally(() => store.close());
     await expectUnknownOptionsRefused(store.purge, { run: (unknown) => store.purge.run(unknown) }, ['usage']);
