@@ -418,6 +418,7 @@ export class Clients {
         scope: hasMore === true ? { kind: 'list', lastId: memories.at(-1)?.id ?? '' } : scope,
         level: partial ? 'any' : consistency,
         fellBack: partial && consistency !== 'any',
+        mayBeAhead: mayBeStale,
         memories: memories.filter((memory) => memory.space === space),
       });
   }

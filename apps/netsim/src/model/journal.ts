@@ -103,6 +103,8 @@ export interface Read extends Pick<Call, 'node' | 'startMs' | 'endMs'> {
   readonly level: Consistency | 'settled' | 'restored';
   /** Whether the request did not accept any replica, and its response says that it is partial. */
   readonly fellBack?: boolean;
+  /** Whether a follower may have answered. It can learn before the primary that a write has reached a quorum. */
+  readonly mayBeAhead?: boolean;
   readonly memories: readonly Shown[];
   /** Of a restore: the time to live of the restored space, and when it was read. Expiry goes on there. */
   readonly restored?: { readonly ttlMs: number | undefined; readonly readMs: number };

@@ -63,6 +63,7 @@ function story(failovers = []) {
     },
     forgetKey: (terms) => space.keyWrites.push(call('forget-key', { key: 'city', ...terms })),
     read: (scope, versions, level = 'primary') => space.reads.push({ ...listOf(level, versions), scope }),
+    readAtFollower: (scope, versions) => space.reads.push({ ...listOf('primary', versions), scope, mayBeAhead: true }),
     fellBack: (scope) => space.reads.push({ ...listOf('any', []), scope, fellBack: true }),
     wait: (ms) => (nowMs += ms),
     /** The texts of the violations. Each argument is what one replica has in the end. */
@@ -279,6 +280,7 @@ describe('a key', () => {
     ['a put of unknown outcome', (run) => run.put(unknown), [], lacks],
     ['such a put that a read has shown', (run) => run.read(city, [run.put(unknown)]), stays, lacks],
     ['such a put that any replica has shown', (run) => run.read(city, [run.put(unknown)], 'any'), [], lacks],
+    ['such a put that a follower has shown', (run) => run.readAtFollower(city, [run.put(unknown)]), [], lacks],
     ['a forget', (run) => run.forgetKey(), stays, []],
     ['a forget of unknown outcome', (run) => run.forgetKey(unknown), [], []],
     ['a refused forget', (run) => run.forgetKey(refused), [], lacks],
@@ -327,6 +329,11 @@ describe('a key', () => {
     const puts = [run.put(), run.put(order[0] === 0 ? { endMs: Infinity, ...unknown } : { startMs: 1_000 })];
     for (const at of order) run.read(city, [puts[at]]);
   }
+  function seenAtFollower(run, terms) {
+    const puts = [run.put(), run.put({ startMs: 1_000, ...terms })];
+    run.readAtFollower(city, [puts[1]]);
+    run.read(city, [puts[0]]);
+  }
   const rivals = (run, expected, outcome) => [run.put({ expected }), run.put({ expected, startMs: 3_000, ...outcome })];
   test.each([
     ['shows a refused put', (run) => run.read(city, [run.put(refused)]), invented],
@@ -335,6 +342,8 @@ describe('a key', () => {
     ['shows a simultaneous put', (run) => run.read(city, [run.put({ startMs: 4_000, endMs: 5_000 })]), []],
     ['shows overlapping puts in one order', (run) => overlapping(run, [0, 0, 1, 1]), []],
     ['goes back to one of two overlapping puts', (run) => overlapping(run, [1, 0]), stays],
+    ['goes back from an acknowledged put at a follower', (run) => seenAtFollower(run, {}), stays],
+    ['has a waiting put only at a follower', (run) => seenAtFollower(run, { endMs: 60_000 }), []],
     ['is written without a quorum', (run) => run.put(provisional), ['was written as provisional']],
     ['is created once', (run) => run.put({ expected: null }), []],
     ['is created twice', (run) => (run.put(), run.put({ expected: null })), lacks],

@@ -8,16 +8,21 @@ export const isKeyed = ({ id }: Shown): boolean => id.startsWith(':key:');
 
 type Observation = Pick<Read, 'node' | 'startMs' | 'endMs' | 'restored'>;
 
+interface Sighting extends Pick<Read, 'startMs' | 'endMs'> {
+  readonly put: KeyWrite;
+  readonly mayBeAhead: boolean;
+}
+
 export class KeyJudge {
   readonly #space: string;
   readonly #writes: readonly KeyWrite[];
   readonly #byContent: ReadonlyMap<string | undefined, KeyWrite>;
   readonly #model: SpaceModel;
   readonly #report: (atMs: number, text: string) => void;
-  /** By when a write had taken effect: it was acknowledged, or a current read had shown it. */
+  /** By when a write had taken effect: it was acknowledged, or a current read of its primary had shown it. */
   readonly #doneMs: Map<KeyWrite, number>;
   /** The puts that current reads have shown. They reveal the order of puts that overlap. */
-  readonly #sightings: (Observation & { readonly put: KeyWrite })[] = [];
+  readonly #sightings: Sighting[] = [];
 
   constructor(
     space: string,
@@ -34,7 +39,7 @@ export class KeyJudge {
   }
 
   read(read: Read, isCurrent: boolean): void {
-    const { scope, node, endMs } = read;
+    const { scope, node, endMs, mayBeAhead = false } = read;
     const shown = new Map<string, KeyWrite>();
     for (const { content } of read.memories.filter(isKeyed)) {
       const put = this.#byContent.get(content);
@@ -48,8 +53,9 @@ export class KeyJudge {
       shown.set(put.key, put);
       if (!isCurrent) continue;
       this.#has(read, put);
-      if (!read.restored) this.#sightings.push({ node, startMs: read.startMs, endMs, put });
-      if (!this.#doneMs.has(put) && !read.restored) this.#doneMs.set(put, Math.max(endMs, put.endMs));
+      if (read.restored) continue;
+      this.#sightings.push({ startMs: read.startMs, endMs, mayBeAhead, put });
+      if (!this.#doneMs.has(put) && !mayBeAhead) this.#doneMs.set(put, Math.max(endMs, put.endMs));
     }
     if (!isCurrent) return;
     for (const key of this.#keysIn(read)) if (!shown.has(key)) this.#lacks(read, key);
@@ -121,10 +127,10 @@ export class KeyJudge {
 
   /** Another put that a read has shown, after this one had taken effect. */
   #shownAfter(write: KeyWrite, byMs: number): KeyWrite | undefined {
-    return this.#sightings.find(
-      ({ put, startMs, endMs }) =>
-        put !== write && put.key === write.key && endMs < byMs && this.#isDone(write, startMs),
-    )?.put;
+    return this.#sightings.find(({ put, startMs, endMs, mayBeAhead }) => {
+      if (put === write || put.key !== write.key || endMs >= byMs) return false;
+      return this.#isDone(write, startMs) && (!mayBeAhead || this.#isDone(put, byMs));
+    })?.put;
   }
 
   #isDone(write: KeyWrite, byMs: number): boolean {
