@@ -11,7 +11,7 @@ export const keysOfSpaceMax = 8_000_000;
 
 /** The versions of the keys of one space. Each method takes a slot, or any version of its key. */
 export class KeyVersions {
-  /** The keys that were used lately. Such an entry goes before the packed one of its key. */
+  /** The keys that were written lately. Such an entry goes before the packed one of its key. */
   readonly #slots = new Map<MemoryId, Versions>();
   readonly #slotsMax: number;
   /** A new iterator would pass all deleted entries again. */
@@ -21,6 +21,8 @@ export class KeyVersions {
   /** A write asks several times in a row, and the map would hash each new slice of its id. */
   #lastAsked: MemoryId | undefined;
   #lastFound: Versions | undefined;
+  /** Whether that is a copy of a packed entry. A read does not keep it, because it would live until the next full collection. */
+  #isCopy = false;
 
   /** @param slotsMax At least 2. A test can pass few. */
   constructor(slotsMax = 65_536) {
@@ -49,7 +51,7 @@ export class KeyVersions {
 
   /** Moves a mark of the key to a version, unless it is there or beyond. Returns the version that it has left. */
   advance(mark: 'latest' | 'shown', version: MemoryId): MemoryId | undefined {
-    let versions = this.#find(version);
+    let versions = this.#findToChange(version);
     if (versions === undefined) {
       versions = this.#lastFound = {
         latest: undefined,
@@ -84,7 +86,7 @@ export class KeyVersions {
 
   /** Spares the next put from reading this record. Must be called for each memory that is stored. */
   summarize(memory: Memory, bytes: number, fingerprint: number): void {
-    const versions = isVersion(memory.id) ? this.#find(memory.id) : undefined;
+    const versions = isVersion(memory.id) ? this.#findToChange(memory.id) : undefined;
     if (versions === undefined) return;
     versions.summarized = supersededBy(memory) === undefined ? memory.id : undefined;
     versions.bytes = bytes;
@@ -98,17 +100,20 @@ export class KeyVersions {
   }
 
   #find(keyed: MemoryId): Versions | undefined {
-    if (keyed !== this.#lastAsked) this.#lastFound = this.#ofSlot(slotOf(keyed));
+    if (keyed === this.#lastAsked) return this.#lastFound;
+    const slot = slotOf(keyed);
+    const known = this.#slots.get(slot);
     this.#lastAsked = keyed;
+    this.#lastFound = known ?? this.#packed?.get(slot);
+    this.#isCopy = this.#lastFound !== known;
     return this.#lastFound;
   }
 
-  #ofSlot(slot: MemoryId): Versions | undefined {
-    const known = this.#slots.get(slot);
-    if (known !== undefined) return known;
-    const unpacked = this.#packed?.get(slot);
-    if (unpacked !== undefined) this.#add(slot, unpacked);
-    return unpacked;
+  #findToChange(keyed: MemoryId): Versions | undefined {
+    const versions = this.#find(keyed);
+    if (this.#isCopy) this.#add(slotOf(keyed), versions!);
+    this.#isCopy = false;
+    return versions;
   }
 
   /** Packs up to two others, because a key may have had to stay. */

@@ -1,6 +1,6 @@
 import { deepStrictEqual } from 'node:assert';
 import * as fc from 'fast-check';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { cases } from '../../../../../tools/testing/test-tier.js';
 import { KeyVersions } from './key-versions.js';
 import { PackedVersions } from './packed-versions.js';
@@ -69,4 +69,20 @@ test('keys fill several pages, and those that find no RAM there are kept all the
   set.mockRestore();
 
   expect(ids.map((id) => keys.shown(id))).toEqual(ids);
+});
+
+test('reads of packed keys pack no others, and a put that follows a read is kept', () => {
+  const keys = new KeyVersions(2);
+  for (let key = 0; key < 6; key++) for (const mark of ['latest', 'shown']) keys.advance(mark, versionOf(key, 1));
+  const pack = vi.spyOn(PackedVersions.prototype, 'set');
+  onTestFinished(() => pack.mockRestore());
+
+  for (let key = 0; key < 6; key++) expect(keys.shown(slotOfKey(`k${key}`))).toBe(versionOf(key, 1));
+  expect(pack).not.toHaveBeenCalled();
+
+  const next = versionOf(0, 2);
+  keys.latest(next);
+  keys.advance('latest', next);
+  keys.latest(slotOfKey('k1'));
+  expect([keys.latest(next), keys.shown(next)]).toEqual([next, versionOf(0, 1)]);
 });

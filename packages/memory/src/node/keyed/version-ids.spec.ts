@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { simulatedStore } from '../../../test/simulated-store.js';
-import { epochOf, nextVersion, slotOfKey } from './version-ids.js';
+import { clearRecentSlots, epochOf, nextVersion, slotOfKey } from './version-ids.js';
 
 const slot = slotOfKey('city');
 
@@ -22,8 +22,23 @@ test('a key keeps its slot among more keys than are remembered, and a bad key is
   for (const bad of ['', '', undefined, undefined]) expect(() => slotOfKey(bad)).toThrow(/^key is/);
 });
 
+test('many keys replace the remembered ones seldom, but a key that has become popular gets its turn', () => {
+  clearRecentSlots();
+  const set = vi.spyOn(Map.prototype, 'set');
+  for (let at = 0; at < 32_000; at++) {
+    slotOfKey(`${at}`.padEnd(1_000, '.'));
+    if (at > 10_000) slotOfKey('popular');
+  }
+  const remembered = set.mock.calls.map(([key]) => key);
+  set.mockRestore();
+
+  expect(remembered.length).toBeLessThan(4_000);
+  expect(remembered.filter((key) => key === 'popular')).toHaveLength(1);
+});
+
 test('a purge takes the recent keys out of RAM', async () => {
   const store = await simulatedStore();
+  clearRecentSlots();
   const set = vi.spyOn(Map.prototype, 'set');
   slotOfKey('ada@example.com');
   const [recent] = set.mock.contexts;

@@ -22,25 +22,27 @@ const pattern = /^:key:[\w-]{22}(?::[0-9a-f]{40})?$/;
 
 /** The slots of recent keys. One that is used again costs no hash, and V8 finds it faster in a map. */
 const recentSlots = new Map<unknown, MemoryId>();
-/** About what `recentSlots` takes. */
-let recentBytes = 0;
+/** About what the keys would take that were hashed since `recentSlots` was empty. It has the first of them. */
+let hashedBytes = 0;
 const recentBytesMax = 4 * 2 ** 20;
+/** The entries outlive the young generation, so each renewal brings the next full collection closer. */
+const renewalBytes = 16 * recentBytesMax;
 
 /** @throws EngramError `invalid_argument` for something that is no key */
 export function slotOfKey(key: unknown): MemoryId {
   const known = recentSlots.get(key);
   if (known !== undefined) return known;
   checkKey(key);
-  if (recentBytes >= recentBytesMax) clearRecentSlots();
+  if (hashedBytes >= renewalBytes) clearRecentSlots();
   const slot = (keyedPrefix + hash('sha256', key, 'base64url').slice(0, hashLength)) as MemoryId;
-  recentSlots.set(key, slot);
-  recentBytes += 128 + 2 * key.length;
+  if (hashedBytes < recentBytesMax) recentSlots.set(key, slot);
+  hashedBytes += 128 + 2 * key.length;
   return slot;
 }
 
 export function clearRecentSlots(): void {
   recentSlots.clear();
-  recentBytes = 0;
+  hashedBytes = 0;
 }
 
 export const isSlot = (id: string): boolean => id.length === slotLength && pattern.test(id);
