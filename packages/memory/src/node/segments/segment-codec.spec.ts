@@ -35,7 +35,7 @@ test('pages of codes are used in the memory into which they were read, and can g
   deepStrictEqual(pages, imageOf(written).arrays.filter(kernelsOf));
 });
 
-test.each([0, 1, 2, 4, 6])(
+test.each([0, 1, 2, 3, 5])(
   'a file is the same if the table is copied in steps after %i chunks, and then changes',
   (count) => {
     const arrays = [5, 0, 2.5 * 2 ** 20, 70_000, 2 ** 20, 1_500_000].map((length, first) =>
@@ -57,5 +57,20 @@ test.each([0, 1, 2, 4, 6])(
     for (const chunk of chunks) file.push(Buffer.from(chunk));
 
     expect(Buffer.concat(file).equals(whole)).toBe(true);
+    expect(file.slice(0, -2).map(({ length }) => length)).toEqual(Array(4).fill(2 ** 20));
   },
 );
+
+test('a header that is longer than a chunk is read back', () => {
+  const unsettled = Array.from({ length: 30_000 }, (_, at) => `${at}`.padStart(100, 'm'));
+  const image = { numbers: [7], arrays: [Uint8Array.of(1, 2, 3)] };
+  const encoder = new SegmentEncoder({ image, unsettled, embedded: undefined, expiryTimes: [] });
+  let file = Buffer.concat(Array.from(encoder.chunks(Boolean), (chunk) => Buffer.from(chunk)));
+  const readInto = (target) => void (file = file.subarray(file.copy(target)));
+
+  const { targets, filled, finish } = beginDecoding(readInto, encoder.checksum, false);
+  for (const target of targets) readInto(target);
+  for (const target of targets) filled(target);
+
+  deepStrictEqual(finish(), { image, unsettled, embedded: undefined, expiryTimes: [] });
+});

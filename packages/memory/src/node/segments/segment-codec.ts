@@ -8,6 +8,7 @@ import { kernelsOf, newKernels } from '../../core/vectors/code-memory.js';
 import { zeros, type Column, type ColumnType } from '../../core/growable.js';
 import { pageWordsMax } from '../../core/postings/slices.js';
 import type { TableImage } from '../../core/table/table-image.js';
+import { alignedBytes } from './direct-writes.js';
 import type { Decoding, ReadInto } from './segment-files.js';
 
 export type ExpiryTime = readonly [id: MemoryId, atMs: number];
@@ -38,8 +39,8 @@ const types: readonly ColumnType<Column>[] = [
   Float32Array,
   Float64Array,
 ];
-/** Copying this much and its checksum take about a millisecond. */
-const chunkBytes = 2 ** 20;
+/** A MiB takes about half a millisecond to copy and sum. */
+const pieceBytes = 2 ** 20;
 const timesPerPage = 4_096;
 const jsonBytesMax = 2 ** 26;
 const noBytes = new Uint8Array(4_096);
@@ -80,25 +81,30 @@ export class SegmentEncoder {
   copyRest(leftMax = 0): void {
     while (this.#restBytes > leftMax) {
       const part = this.#rest[0]!;
-      const copy = part.slice(-chunkBytes);
+      const copy = part.slice(-pieceBytes);
       this.#copies.push(copy);
       this.#restBytes -= copy.length;
       if (copy.length === part.length) this.#rest.shift();
-      else this.#rest[0] = part.subarray(0, -chunkBytes);
+      else this.#rest[0] = part.subarray(0, -pieceBytes);
     }
   }
 
-  /** @yields chunks that are valid until the next is asked for @param onCopied Called when the table may change. */
+  /**
+   * @param onCopied Called when the table may change.
+   * @yields chunks that are valid until the next is asked for. Up to the last one of the table they are whole MiB, for direct writes
+   */
   *chunks(onCopied: () => void): Generator<Uint8Array, void> {
-    yield this.#summed(this.#header);
-    const chunk = new Uint8Array(Math.min(chunkBytes, this.bytes));
-    while (this.#restBytes > 0) {
-      const filled = fill(chunk, this.#rest);
-      this.#restBytes -= filled.length;
-      yield this.#summed(filled);
+    const header = [this.#header];
+    const chunk = alignedBytes(chunkBytesOf(this.#header.length + this.bytes));
+    while (header.length > 0 || this.#restBytes > 0) {
+      const ofHeader = fill(chunk, header);
+      const ofTable = fill(chunk.subarray(ofHeader), this.#rest);
+      const ofCopies = fill(chunk.subarray(ofHeader + ofTable), this.#copies);
+      this.#restBytes -= ofTable;
+      yield this.#summed(chunk.subarray(0, ofHeader + ofTable + ofCopies));
     }
     onCopied();
-    while (this.#copies.length > 0) yield this.#summed(fill(chunk, this.#copies));
+    while (this.#copies.length > 0) yield this.#summed(chunk.subarray(0, fill(chunk, this.#copies)));
     let page: ExpiryTime[] = [];
     for (const time of this.#expiryTimes) {
       if (page.push(time) < timesPerPage) continue;
@@ -115,8 +121,14 @@ export class SegmentEncoder {
   }
 }
 
-/** Moves bytes into the chunk, beginning with the last part. */
-function fill(chunk: Uint8Array, parts: Uint8Array[]): Uint8Array {
+/** Each chunk waits for a turn of the event loop, and the changes of the table wait for all. So a large file has longer ones. */
+function chunkBytesOf(fileBytes: number): number {
+  const pieces = Math.min(Math.ceil(fileBytes / (64 * pieceBytes)), 4);
+  return Math.min(pieces * pieceBytes, fileBytes);
+}
+
+/** Moves bytes into the chunk, beginning with the last part. Returns how many. */
+function fill(chunk: Uint8Array, parts: Uint8Array[]): number {
   let end = 0;
   for (let part = parts.pop(); part !== undefined; part = parts.pop()) {
     const taken = part.subarray(0, chunk.length - end);
@@ -126,7 +138,7 @@ function fill(chunk: Uint8Array, parts: Uint8Array[]): Uint8Array {
     parts.push(part.subarray(taken.length));
     break;
   }
-  return chunk.subarray(0, end);
+  return end;
 }
 
 /**

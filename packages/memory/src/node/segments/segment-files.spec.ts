@@ -1,8 +1,10 @@
-import { linkSync, mkdtempSync, rmSync, statSync, symlinkSync } from 'node:fs';
+import { randomFillSync } from 'node:crypto';
+import { linkSync, mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { alignedBytes, openDirect, writeDirect } from './direct-writes.js';
 import { segmentFilesIn } from './segment-files.js';
 
 test('large files are written whole and removed, and one that is shared by a link keeps its bytes', async () => {
@@ -38,4 +40,40 @@ test.each([
   await written;
 
   expect([datasync.mock.calls.length, statSync(join(directory, '1.segment')).size]).toEqual([syncs, 17 * 2 ** 20]);
+});
+
+test.each([true, false])(
+  'a file has its chunks in order, whichever are whole blocks (passing: %s)',
+  async (isPassing) => {
+    const directory = mkdtempSync(join(tmpdir(), 'engram-segment-files-'));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    const whole = () => alignedBytes(2 ** 20);
+    const shifted = alignedBytes(4_097).subarray(1);
+    const chunks = [
+      whole(),
+      shifted,
+      whole(),
+      alignedBytes(100),
+      whole(),
+      alignedBytes(3_996),
+      whole(),
+      alignedBytes(7),
+    ];
+    for (const chunk of chunks) chunk.set(randomFillSync(new Uint8Array(chunk.length)));
+
+    await segmentFilesIn(directory).write(1, 2 ** 22, chunks, isPassing);
+
+    expect(readFileSync(join(directory, '1.segment')).equals(Buffer.concat(chunks))).toBe(true);
+  },
+);
+
+test('where a file system has direct writes, it takes the chunks of a segment', async ({ skip }) => {
+  const directory = mkdtempSync(join(tmpdir(), 'engram-segment-files-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  writeFileSync(join(directory, 'any'), '');
+  const file = await openDirect(join(directory, 'any'));
+  skip(file === undefined, 'This file system has none.');
+  onTestFinished(() => file.close());
+
+  expect(await writeDirect(file, alignedBytes(2 ** 20), 2 ** 20)).toBe(2 ** 20);
 });

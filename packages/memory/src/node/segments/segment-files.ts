@@ -3,6 +3,7 @@ import { lstat, mkdir, open, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { diskSpace, removePath, syncFile, type DirectoryGuard } from '@engram/kernel/internal/node';
+import { openDirect, writeDirect } from './direct-writes.js';
 
 /** Fills the target with the next bytes of a file. Throws if the file ends before that. */
 export type ReadInto = (target: Uint8Array) => void;
@@ -23,8 +24,9 @@ export interface SegmentFiles {
    * Creates a file. Each chunk is written before the next is asked for. Rejects if the disk has little room.
    *
    * @param bytes About how many the chunks have.
+   * @param isPassing Whether another file will replace it soon, so that no start is likely to read it.
    */
-  write(file: number, bytes: number, chunks: Iterable<Uint8Array>): Promise<void>;
+  write(file: number, bytes: number, chunks: Iterable<Uint8Array>, isPassing?: boolean): Promise<void>;
   /** For the start: it blocks the thread. */
   read<Result>(file: number, decode: (readInto: ReadInto) => Result): Result;
   /** Does nothing for a file that does not exist. */
@@ -56,23 +58,28 @@ export function segmentFilesIn(directory: string, guard?: DirectoryGuard): Segme
         return [];
       }
     },
-    async write(file, bytes, chunks) {
+    async write(file, bytes, chunks, isPassing) {
       guard?.check();
       await mkdir(directory, { recursive: true, mode: 0o700 });
       const { freeBytes } = await diskSpace(directory);
       if (freeBytes < 2 * bytes + reserveBytes) throw new Error(`the disk of ${directory} has too little room`);
       const handle = await open(pathOf(file), 'w', 0o600);
+      const direct = isPassing === true ? await openDirect(pathOf(file)) : undefined;
       try {
+        let position = 0;
         let unsyncedBytes = 0;
         for (const chunk of chunks) {
-          for (let at = 0; at < chunk.length;) at += (await handle.write(chunk, at)).bytesWritten;
-          unsyncedBytes += chunk.length;
+          let at = direct === undefined ? 0 : await writeDirect(direct, chunk, position);
+          unsyncedBytes += chunk.length - at;
+          while (at < chunk.length)
+            at += (await handle.write(chunk, at, chunk.length - at, position + at)).bytesWritten;
+          position += chunk.length;
           if (unsyncedBytes < stepBytes || isInHurry) continue;
           await syncFile(handle, 'data');
           unsyncedBytes = 0;
         }
       } finally {
-        await handle.close();
+        await Promise.all([handle.close(), direct?.close()]);
       }
     },
     read(file, decode) {

@@ -26,6 +26,7 @@ export interface SegmentKeeperParts extends SegmentWriterParts {
 
 interface Writing {
   readonly space: SpaceId;
+  readonly isAtRest: boolean;
   isCancelled: boolean;
   hasRemains: boolean;
   done?: Promise<void>;
@@ -217,7 +218,7 @@ export class SegmentKeeper {
       if (table !== undefined && isSlowToApply(table) && !this.#isClosed) continue;
       this.#candidates.delete(space);
       if (table === undefined || !state.fitsSegment || countsOf(state) === undefined) continue;
-      const writing: Writing = (this.#writing = { space, isCancelled: false, hasRemains: false });
+      const writing: Writing = (this.#writing = { space, isAtRest, isCancelled: false, hasRemains: false });
       writing.done = this.#write(state, table, writing).then(() => {
         this.#writing = undefined;
         this.#look();

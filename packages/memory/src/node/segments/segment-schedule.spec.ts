@@ -1,9 +1,10 @@
 import { ManualClock } from '@engram/kernel';
-import { expect, test } from 'vitest';
+import { systemClock } from '@engram/kernel/node';
+import { expect, test, vi } from 'vitest';
 import { apply, space, stored } from '../../../test/segment-fixtures.js';
 import { simulatedStore } from '../../../test/simulated-store.js';
-import { SimulatedTables } from '../../testing/simulated-database.js';
-import { isDue } from './segment-schedule.js';
+import { simulatedDatabase, SimulatedTables } from '../../testing/simulated-database.js';
+import { isDue, quietMs } from './segment-schedule.js';
 
 const memories = 800_000;
 const files = Array.from({ length: 200 }, (_, at) => 5_000 + at);
@@ -35,4 +36,26 @@ test('each segment of a store that never rests is due at another share of the sp
   const sizes = [...sizesByFile.values()].filter((size) => size > 200);
   const shares = sizes.slice(1).map((size, at) => 1 - sizes[at]! / size);
   expect(Math.max(...shares) - Math.min(...shares)).toBeGreaterThan(0.02);
+});
+
+test.each([
+  ['under load goes around', 60, true],
+  ['at rest goes through', 40, false],
+])('a segment that is written %s the page cache', async (_, count, isPassing) => {
+  const clock = new ManualClock();
+  const database = simulatedDatabase(new SimulatedTables(), { clock: systemClock, commitMs: () => 0 });
+  const { segments } = database;
+  vi.spyOn(database, 'segments', 'get').mockReturnValue(segments);
+  const write = vi.spyOn(segments.files, 'write');
+  const store = await simulatedStore({ segmentFromMemories: 6, clock, database });
+  apply(
+    store,
+    Array.from({ length: count }, (_none, at) => stored(at)),
+  );
+  store.recall([space], { text: 'ferry' });
+
+  await store.flush();
+  clock.advance(2 * quietMs);
+
+  expect(write.mock.calls.map((call) => call[3])).toEqual([isPassing]);
 });

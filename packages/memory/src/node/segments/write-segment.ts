@@ -30,7 +30,7 @@ export async function writeSegment(
   file: number,
   { space, held, embedded }: SpaceState,
   table: GuardedTable,
-  work: { readonly isCancelled: boolean; hasRemains: boolean },
+  work: { readonly isCancelled: boolean; readonly isAtRest: boolean; hasRemains: boolean },
 ): Promise<SegmentFile> {
   const complete = table.forReading();
   if (!table.isReleased) complete.readTexts();
@@ -78,7 +78,7 @@ export async function writeSegment(
   };
   table.enter(reader);
   try {
-    await files.write(file, encoder.bytes, chunks());
+    await files.write(file, encoder.bytes, chunks(), !work.isAtRest);
   } finally {
     isLost = true;
     table.leave(reader);
