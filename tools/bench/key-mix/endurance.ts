@@ -11,7 +11,7 @@ import { CONNECTIONS } from '../peers/write-loads.js';
 import { diskBytes, residentBytes } from '../process-facts.js';
 import { renderFigure } from '../report.js';
 import { ratioOf, Series, untilIdle } from '../rounds.js';
-import { callEngram, loadKeys, loadOf, place } from './loads.js';
+import { callEngram, loadKeysInBatches, loadOf, place } from './loads.js';
 import { holdRate, p99Of, type Minute } from './steady-load.js';
 
 const usage = `npm run bench -- endurance [--nodes 1] [--keys 1000000] [--minutes 60] [--percent 70]
@@ -83,7 +83,7 @@ async function load(count: number): Promise<Loaded> {
   const cluster = await PeerCluster.start(system);
   const mix = new KeyMix(count);
   console.log(`loading ${count} keys`);
-  await loadKeys(callEngram, cluster.servers, mix, CONNECTIONS);
+  await loadKeysInBatches(cluster.servers, mix);
   return { cluster, directories: system.directories, mix };
 }
 

@@ -47,6 +47,33 @@ export async function loadKeys(open: Open, servers: readonly Target[], mix: KeyM
   for (const caller of callers) caller.close?.();
 }
 
+/** The same for Engram alone, in a third of the time. */
+export async function loadKeysInBatches(servers: readonly Target[], mix: KeyMix): Promise<void> {
+  const callers = Array.from({ length: 4 }, async (_, at) => {
+    while (mix.written < mix.keys) await loadBatch(servers[at % servers.length]!, mix);
+  });
+  await Promise.all(callers);
+}
+
+async function loadBatch({ url }: Target, mix: KeyMix): Promise<void> {
+  const inserts = Array.from({ length: Math.min(500, mix.keys - mix.written) }, () => mix.insert());
+  const memories = inserts.map((insert) => ({
+    memory_space: place.space,
+    key: `${place.prefix}${insert.key}`,
+    content: mix.valueOf(insert),
+  }));
+  const response = await fetch(`${url}/api/v1/memory/batch`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify(memories),
+  });
+  if (!response.ok) throw new Error(`keys could not be loaded: ${await response.text()}`);
+  const results = (await response.json()) as readonly { error?: { message: string } }[];
+  const error = results.find((result) => result.error !== undefined)?.error;
+  if (error !== undefined) throw new Error(`a key could not be loaded: ${error.message}`);
+  for (const insert of inserts) mix.settle(insert, 'acknowledged');
+}
+
 export async function startBareServer(record: object): Promise<Target & { close(): void }> {
   const program = join(import.meta.dirname, 'bare-server.mjs');
   const child = spawn(process.execPath, [program, JSON.stringify(record)], {
