@@ -325,6 +325,16 @@ describe('a key', () => {
     expect(run.said()).toEqual(containing(said));
   });
 
+  test('keeps a put that only a follower has shown, once the replicas are settled', () => {
+    const said = [0, 1].map((kept) => {
+      const run = story();
+      const puts = [run.put(), run.put(unknown)];
+      run.readAtFollower(city, [puts[1]]);
+      return run.said([puts[kept]]);
+    });
+    expect(said).toEqual([containing(stays), []]);
+  });
+
   function overlapping(run, order) {
     const puts = [run.put(), run.put(order[0] === 0 ? { endMs: Infinity, ...unknown } : { startMs: 1_000 })];
     for (const at of order) run.read(city, [puts[at]]);

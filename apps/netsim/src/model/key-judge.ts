@@ -40,6 +40,7 @@ export class KeyJudge {
 
   read(read: Read, isCurrent: boolean): void {
     const { scope, node, endMs, mayBeAhead = false } = read;
+    if (read.level === 'settled') this.#settle(read.startMs);
     const shown = new Map<string, KeyWrite>();
     for (const { content } of read.memories.filter(isKeyed)) {
       const put = this.#byContent.get(content);
@@ -82,6 +83,11 @@ export class KeyJudge {
       if (file !== undefined && this.#successor(put, purge.startMs))
         this.#say(purge, put.key, `has the replaced ${described(put)} in ${file} after a purge`);
     }
+  }
+
+  /** A put that a follower has shown is on a quorum, so it has taken effect before the replicas are settled. */
+  #settle(atMs: number): void {
+    for (const { put } of this.#sightings) if (!this.#isDone(put, atMs)) this.#doneMs.set(put, atMs - 1);
   }
 
   #keysIn({ scope }: Read): Iterable<string> {
