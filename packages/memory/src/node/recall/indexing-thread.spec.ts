@@ -8,6 +8,7 @@ import { limitAllocations } from '../../core/growable.js';
 import { poolLimits, tickMs } from '../../core/pool/recall-pool.js';
 import { GuardedTable } from '../../core/table/guarded-table.js';
 import { MemoryTable } from '../../core/table/memory-table.js';
+import { headKey } from '../segments/segment-records.js';
 import { SpaceState } from '../spaces/space-state.js';
 import { noThreads } from './pooled-recalls.js';
 
@@ -152,6 +153,49 @@ test.each([
   table.leave(search);
   for (const ms of Array(40).fill(300)) await pass(ms);
   expect(tables.segmentFiles.size).toBe(1);
+});
+
+/** A segment is due at a commit while the thread has a long text. Two changes arrive after that commit. */
+async function dueWhileBehind(fate) {
+  const problems = [];
+  const world = await withIndexer({ segmentFromMemories: 13, onSegmentProblem: (_, reason) => problems.push(reason) });
+  world.fates.push(fate);
+  world.lend([...zebras(100, 105), longZebra]);
+  await world.until(world.store.flush());
+  apply(world.store, [forgotten(100), ...zebras(105, 106)]);
+  const afterCrash = async () => {
+    await world.until(world.store.flush());
+    const { store } = await threadedStore({}, { recallThreads: noThreads }, copyOfDisk(world.tables));
+    return store.recall([space], { text: 'zebra' }, { limit: 1_000 });
+  };
+  const operations = [...zebras(100, 105), longZebra, forgotten(100), ...zebras(105, 106)];
+  return { ...world, problems, afterCrash, expected: await recalledWithoutThreads('zebra', operations) };
+}
+
+test('a segment is written although writers keep the thread behind', async () => {
+  const { store, table, tables, lend, pass, problems } = await dueWhileBehind(10);
+  for (let number = 600; number < 630; number++) {
+    lend([{ ...longZebra, memory: { ...longZebra.memory, id: idOf(number) } }]);
+    expect(table.asApplied.isBehind || table.waitingBytes > 0).toBe(true);
+    void store.flush();
+    await pass(2);
+  }
+
+  expect([tables.segmentRecords.has(headKey(space)), problems]).toEqual([true, []]);
+});
+
+test.each([
+  ['reads the backlog', 500, () => undefined],
+  ['reads the backlog, and a reader cannot wait', 500, ({ table }) => table.forReading()],
+  ['dies', 'dies', () => undefined],
+  ['hangs', 'hangs', () => undefined],
+])('if a segment waits for a thread that %s, a start has all changes', async (_, fate, happen) => {
+  const world = await dueWhileBehind(fate);
+  happen(world);
+  for (const ms of Array(80).fill(250)) await world.pass(ms);
+
+  expect([world.tables.segmentFiles.size, world.problems]).toEqual([1, []]);
+  expect((await world.afterCrash()).hits).toEqual(world.expected.hits);
 });
 
 test('the thread goes on after a list has taken its answer', async () => {

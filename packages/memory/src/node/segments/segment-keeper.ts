@@ -212,9 +212,7 @@ export class SegmentKeeper {
       // The tail begins with the next commit. A forgotten memory that readers still see would outlast a purge.
       if (hasPending(space) || showsRemoved(state)) continue;
       const { table } = state.index;
-      // Its image would read all texts in one turn.
-      if (table?.asApplied.isBehind === true) continue;
-      // Or apply all changes that have waited for the last segment, or for a recall.
+      // Its image would apply in one turn all changes that have waited for the last segment, or for a recall.
       if (table !== undefined && isSlowToApply(table) && !this.#isClosed) continue;
       this.#candidates.delete(space);
       if (table === undefined || !state.fitsSegment || countsOf(state) === undefined) continue;
@@ -234,7 +232,7 @@ export class SegmentKeeper {
     const [number, replacedParts] = [this.#nextNumber++, kept.tail.length];
     try {
       const file = await writeSegment(this.#parts, number, state, table, writing);
-      if (!writing.isCancelled) {
+      if (file !== undefined && !writing.isCancelled) {
         this.#discard(kept, replacedParts);
         [kept.file, kept.hasRemains] = [file, writing.hasRemains];
         this.#newHeads.add(space);

@@ -52,6 +52,7 @@ export function openSegments(store: StoreParts): SegmentKeeper | undefined {
       countsOf: (state) => (store.isInDoubt(state.space) ? undefined : countsOf(state, store)),
       hasPending: (space) => committer.overlay.memories.has(space),
       hasRoomFor: (bytes) => ram === undefined || bytes <= ram.limitBytes / (ram.shortage === undefined ? 8 : 64),
+      until: (isOver) => store.indexes.pace.until(isOver),
       askForCommit: store.askForCommit,
       flush: () => committer.flush(),
       onProblem,

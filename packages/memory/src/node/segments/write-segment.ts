@@ -14,34 +14,86 @@ export interface SegmentWriterParts {
   readonly expiryTimes: ExpiryTimes;
   /** Whether there is RAM for a copy of this size. */
   hasRoomFor(bytes: number): boolean;
+  /** As in `IndexingPace`. */
+  until(isOver: () => boolean): Promise<void> | undefined;
 }
 
 /** Copying this much takes about two milliseconds. */
 const copiedPerTurnBytes = 4 * 2 ** 20;
 
+/** One hold of a table, from the wait for its backlog to the end of its file. */
+class Hold implements TableReader {
+  isRevoked = false;
+  #writer: Required<TableReader> | undefined;
+  /** The `isAwaited` of a hurry that came before the writer. */
+  #urge: boolean | undefined;
+
+  revoke(): void {
+    this.isRevoked = true;
+    this.#writer?.revoke();
+  }
+
+  hurry(isAwaited: boolean): void {
+    this.#urge ||= isAwaited;
+    this.#writer?.hurry(isAwaited);
+  }
+
+  passTo(writer: Required<TableReader>): void {
+    this.#writer = writer;
+    if (this.#urge !== undefined) writer.hurry(this.#urge);
+  }
+}
+
+interface Work {
+  /** Once it is, the file is left incomplete. */
+  readonly isCancelled: boolean;
+  readonly isAtRest: boolean;
+  /** Hears whether the file has postings of memories that are gone. */
+  hasRemains: boolean;
+}
+
 /**
- * Writes the index of a space as it is now. Changes of the table wait meanwhile. If they cannot wait for the disk, the rest of the
- * table is copied in RAM.
- *
- * @param work Once it is cancelled, the file is left incomplete. Hears whether the file has postings of memories that are gone.
+ * Writes the index of a space as it is now. Changes of the table wait meanwhile, at first for its backlog, which a bulk load never
+ * lets end. Returns undefined if it has lost the table by then.
  */
 export async function writeSegment(
-  { files, clock, expiryTimes, hasRoomFor }: SegmentWriterParts,
+  parts: SegmentWriterParts,
   file: number,
   { space, held, embedded }: SpaceState,
   table: GuardedTable,
-  work: { readonly isCancelled: boolean; readonly isAtRest: boolean; hasRemains: boolean },
-): Promise<SegmentFile> {
+  work: Work,
+): Promise<SegmentFile | undefined> {
   const complete = table.forReading();
-  if (!table.isReleased) complete.readTexts();
-  if (table.isReleased) throw new Error('there is no RAM for its index, or that was lost with a thread');
-  work.hasRemains ||= complete.postings.marks.size > 0;
-  const encoder = new SegmentEncoder({
-    image: complete.image(),
-    unsettled: [...(held ?? [])].filter(([, { shown, stored }]) => shown !== stored).map(([id]) => id),
-    embedded,
-    expiryTimes: expiryTimes.of(space),
-  });
+  const unsettled = [...(held ?? [])].filter(([, { shown, stored }]) => shown !== stored).map(([id]) => id);
+  const hold = new Hold();
+  table.enter(hold);
+  try {
+    if (!table.isReleased && complete.isBehind) {
+      const isLost = (): boolean => hold.isRevoked || table.isReleased || work.isCancelled;
+      complete.readTextsInTurns();
+      await parts.until(() => isLost() || !complete.isBehind);
+      if (isLost()) return undefined;
+    }
+    if (!table.isReleased) complete.readTexts();
+    if (table.isReleased) throw new Error('there is no RAM for its index, or that was lost with a thread');
+    work.hasRemains ||= complete.postings.marks.size > 0;
+    const expiryTimes = parts.expiryTimes.of(space);
+    const encoder = new SegmentEncoder({ image: complete.image(), unsettled, embedded, expiryTimes });
+    return await writeHeld(parts, file, encoder, table, hold, work);
+  } finally {
+    table.leave(hold);
+  }
+}
+
+/** If the changes of the table cannot wait for the disk, the rest of it is copied in RAM. */
+async function writeHeld(
+  { files, clock, hasRoomFor }: SegmentWriterParts,
+  file: number,
+  encoder: SegmentEncoder,
+  table: GuardedTable,
+  hold: Hold,
+  work: Work,
+): Promise<SegmentFile> {
   let isLost = false;
   const canCopy = (): boolean => hasRoomFor(encoder.restBytes) && canAllocate(encoder.restBytes);
   /** Returns whether the table is still needed. */
@@ -55,10 +107,10 @@ export async function writeSegment(
     }
     return !isLost && encoder.restBytes > 0;
   };
-  const copyInTurns = (): void => (copy(copiedPerTurnBytes) ? clock.soon(copyInTurns) : table.leave(reader));
+  const copyInTurns = (): void => (copy(copiedPerTurnBytes) ? clock.soon(copyInTurns) : table.leave(hold));
   let isInHurry = false;
   let lacksRoom = false;
-  const reader: TableReader = {
+  hold.passTo({
     revoke: () => void copy(Infinity),
     hurry(isAwaited) {
       if (isInHurry) return;
@@ -68,20 +120,18 @@ export async function writeSegment(
       isInHurry = true;
       clock.soon(copyInTurns);
     },
-  };
+  });
   const chunks = function* (): Iterable<Uint8Array> {
-    for (const chunk of encoder.chunks(() => table.leave(reader))) {
+    for (const chunk of encoder.chunks(() => table.leave(hold))) {
       if (work.isCancelled) return;
       if (isLost) throw new Error('the space changes fast, and there is no RAM for a copy of its index');
       yield chunk;
     }
   };
-  table.enter(reader);
   try {
     await files.write(file, encoder.bytes, chunks(), !work.isAtRest);
   } finally {
     isLost = true;
-    table.leave(reader);
   }
   return { file, fileBytes: encoder.bytes, checksum: encoder.checksum, edition: segmentEdition };
 }
