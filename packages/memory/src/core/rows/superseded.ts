@@ -1,9 +1,19 @@
 import type { MemoryId } from '@engram/kernel';
 import { FreeNumbers } from '../free-numbers.js';
 import { grown } from '../growable.js';
+import type { Memory } from '../memory.js';
+import { allSupersededBy } from '../metadata.js';
 import { StringTable } from '../postings/string-table.js';
 import { noTerm, TermChains } from '../postings/term-chains.js';
 import type { ImagePart, ImageReader, ImageWriter } from '../table/table-image.js';
+
+/** A memory, and the ones that it supersedes. */
+export interface Correction {
+  readonly id: MemoryId;
+  readonly older: readonly MemoryId[];
+}
+
+export const correctionOf = (memory: Memory): Correction => ({ id: memory.id, older: allSupersededBy(memory) });
 
 /**
  * The memories of a space that another one supersedes. It depends only on which memories exist: the newer one may arrive
@@ -46,6 +56,17 @@ export class Superseded implements ImagePart {
     for (let link = this.#linksOfOlder.first(number); link !== noTerm; link = this.#linksOfOlder.next(link))
       if (counts(this.#newer[link]!)) return true;
     return false;
+  }
+
+  /** @yields the memories that supersede any */
+  *corrections(idOf: (ordinal: number) => MemoryId): Iterable<Correction> {
+    for (let ordinal = 0; ordinal < this.#firstLinks.length; ordinal++) {
+      if (this.#firstLinks[ordinal] === 0) continue;
+      const older: MemoryId[] = [];
+      for (let next = this.#firstLinks[ordinal]!; next > 0; next = this.#nextLinks[next - 1]!)
+        older.push(this.#ids.text(this.#older[next - 1]!) as MemoryId);
+      yield { id: idOf(ordinal), older };
+    }
   }
 
   /** @param older The memories that the added one supersedes. */

@@ -3,6 +3,7 @@ import { analysed, type AnalysedMemory } from '../text/analysed-memory.js';
 import type { Cue, RecallOptions, RecallResult } from '../cue.js';
 import { reachOfCue } from './cue-reach.js';
 import type { Due } from '../due.js';
+import { correctionOf, type Correction } from '../rows/superseded.js';
 import { GuardedTable, type IndexOwner } from '../table/guarded-table.js';
 import type { Memory } from '../memory.js';
 import { MemoryTable } from '../table/memory-table.js';
@@ -84,6 +85,12 @@ export class LazyIndex {
 
   isSuperseded(id: MemoryId, due?: Due): boolean {
     return this.#complete().isSuperseded(id, due);
+  }
+
+  /** @yields as `GuardedTable.corrections` */
+  *corrections(): Iterable<Correction> {
+    yield* this.#held instanceof GuardedTable ? this.#held.corrections() : this.#held.unpacked([]);
+    yield* this.#unpacked?.memories.map(correctionOf) ?? [];
   }
 
   countDue(due: Due): number {

@@ -5,6 +5,7 @@ import { getsTermList } from '../backlog/text-changes.js';
 import { hasEnded, lifetimeOf, type Due } from '../due.js';
 import type { Memory } from '../memory.js';
 import { supersededBy } from '../metadata.js';
+import { correctionOf, type Correction } from '../rows/superseded.js';
 import { addVector, hasVector } from '../vectors/table-vectors.js';
 import type { MemoryTable, TableOwner } from './memory-table.js';
 import { WaitingChanges, type Change, type Row } from './waiting-changes.js';
@@ -138,7 +139,14 @@ export class GuardedTable {
   }
 
   isSuperseded(id: MemoryId, due?: Due): boolean {
-    return (this.#waiting?.maySupersede === true ? this.forReading() : this.#table).isSuperseded(id, due);
+    const mayChange = this.#waiting !== undefined && this.#waiting.corrections.length > 0;
+    return (mayChange ? this.forReading() : this.#table).isSuperseded(id, due);
+  }
+
+  /** @yields all corrections, and perhaps some that are gone. It applies no change, so it also serves a table that has failed */
+  *corrections(): Iterable<Correction> {
+    yield* this.#table.superseded.corrections((ordinal) => this.#table.id(ordinal));
+    yield* this.#waiting?.corrections ?? [];
   }
 
   /** The table, for a question about the memories that are due. The readers are revoked only if there may be any. */
@@ -270,10 +278,10 @@ export class GuardedTable {
     return waiting;
   }
 
-  #postpone(change: Change, kept: Partial<Memory> | undefined): void {
+  #postpone(change: Change, kept: Memory | Pick<Memory, 'embedding'> | undefined): void {
     const waiting = (this.#waiting ??= new WaitingChanges());
     waiting.push(change, kept);
-    waiting.maySupersede ||= kept !== undefined && supersededBy(kept) !== undefined;
+    if (kept && 'id' in kept && supersededBy(kept)) waiting.corrections.push(correctionOf(kept));
     const bytesMax = backlogBytesMax(this.#table.size);
     if (waiting.bytes > bytesMax + excessBytesMax) this.forReading();
     else if (waiting.bytes > bytesMax / 2) this.#hurryReaders(waiting.bytes > bytesMax);

@@ -1,6 +1,7 @@
 import type { MemoryId } from '@engram/kernel';
 import type { Lifetime } from '../due.js';
 import type { Memory } from '../memory.js';
+import type { Correction } from '../rows/superseded.js';
 import type { MemoryTable } from './memory-table.js';
 
 /** What a table will have under an id. */
@@ -25,7 +26,8 @@ export class WaitingChanges {
   vectors = 0;
   /** About their RAM. */
   bytes = 0;
-  maySupersede = false;
+  /** Of the memories that are added or removed. */
+  readonly corrections: Correction[] = [];
   /** The earliest times among the memories that are added. */
   readonly shortest = { agesFromMs: Infinity, expiresAtMs: Infinity };
   readonly #changes: (Change | undefined)[] = [];

@@ -5,6 +5,7 @@ import { checkListFilter, hasOtherParts, type Cue } from '../../core/cue.js';
 import { hasEnded, lifetimeOf, type Due } from '../../core/due.js';
 import { passes } from '../../core/filters.js';
 import type { Memory } from '../../core/memory.js';
+import { allSupersededBy } from '../../core/metadata.js';
 import { ListMatches } from '../../core/list-matches.js';
 import { checkListOrder, cursorAt, placeInTime, type ListOrder, type ListPlace } from '../../core/list-order.js';
 import type { MemoryTable } from '../../core/table/memory-table.js';
@@ -109,7 +110,7 @@ export class StoreLists {
       if (order !== 'id') damaged ??= this.#unknownTo(state);
       if (damaged !== undefined) throw memoryDamaged(space, damaged);
     }
-    const superseded = memories.map(({ id }) => id).filter((id) => state.index.isSuperseded(id, due));
+    const superseded = memories.map(({ id }) => id).filter((id) => this.#isSuperseded(state, id, due));
     return { memories, ...(superseded.length > 0 && { superseded }), ...(next !== undefined && { next }) };
   }
 
@@ -186,6 +187,18 @@ export class StoreLists {
       if (memory && (after === undefined || compare(memory, after) > 0)) places.push({ id, whenMs: memory.whenMs });
     }
     return places.sort(compare);
+  }
+
+  #isSuperseded(state: SpaceState, id: MemoryId, due: Due | undefined): boolean {
+    // Asking the index may cost it.
+    const isMarked = state.isIndexed && state.index.isSuperseded(id, due);
+    if (state.keptCorrections === undefined) return isMarked;
+    return state.keptCorrections.of(id).some((newerId) => {
+      const bytes = this.#bytesOf(state, newerId);
+      const newer = bytes && this.#parts.damaged.decode(state.space, newerId, bytes);
+      if (newer === undefined || !allSupersededBy(newer).includes(id)) return false;
+      return due === undefined || !hasEnded(lifetimeOf(newer), due);
+    });
   }
 
   /** A memory that was damaged before a table could learn its time and its terms. */

@@ -2,6 +2,7 @@ import type { MemoryId, SpaceId } from '@engram/kernel';
 import { isOutOfMemory } from '@engram/kernel/internal/node';
 import type { Memory } from '../../core/memory.js';
 import type { UnreadTexts } from '../../core/backlog/unread-texts.js';
+import { correctionOf } from '../../core/rows/superseded.js';
 import { LazyIndex } from '../../core/small-spaces/lazy-index.js';
 import { MemoryTable } from '../../core/table/memory-table.js';
 import type { KeyVersions } from '../keyed/key-versions.js';
@@ -10,6 +11,7 @@ import type { SpacePolicy } from '../records/operation.js';
 import type { SpaceRecord } from '../records/record-codec.js';
 import type { Segment } from '../segments/segment-codec.js';
 import type { SpaceCounts } from '../segments/segment-records.js';
+import { KeptCorrections } from './kept-corrections.js';
 
 /** The statistics and the policy of a space. */
 export interface SpaceSummary {
@@ -54,6 +56,7 @@ interface Dropped {
   upTo: MemoryId | undefined;
   /** Whether it was lost with a thread, and is being built again. Otherwise it waits for RAM. */
   isRecovering: boolean;
+  readonly corrections: KeptCorrections;
 }
 
 /** An id whose index entry stays as it is while operations change its record. */
@@ -273,6 +276,7 @@ export class SpaceState {
     } catch (error) {
       this.#changeFailed(error);
     }
+    this.#dropped?.corrections.add(correctionOf(memory));
   }
 
   /** Indexes the texts that wait for their batch. */
@@ -406,6 +410,11 @@ export class SpaceState {
     return this.#dropped ? Math.max(0, this.#dropped.ratio * (this.#bytes - this.indexedBytesMost)) : 0;
   }
 
+  /** Undefined while the index is complete, and knows them. */
+  get keptCorrections(): KeptCorrections | undefined {
+    return this.#dropped?.corrections;
+  }
+
   get indexedUpTo(): MemoryId | undefined {
     return this.#dropped?.upTo;
   }
@@ -413,10 +422,12 @@ export class SpaceState {
   /** Frees the index. The space goes on counting its memories. */
   dropIndex(): void {
     const ratio = this.indexedBytesMost === 0 ? (this.#dropped?.ratio ?? 1) : this.indexBytes / this.indexedBytesMost;
+    const corrections = this.#dropped?.corrections ?? new KeptCorrections();
+    for (const correction of this.#index.corrections()) corrections.add(correction);
     this.release();
     [this.#index, this.#embedded, this.#peak] = [new LazyIndex(this.#host.unread, this), undefined, 0];
     this.#placeholders = undefined;
-    this.#dropped = { ratio, upTo: undefined, isRecovering: false };
+    this.#dropped = { ratio, upTo: undefined, isRecovering: false, corrections };
     this.#host.unindexed.add(this);
   }
 
