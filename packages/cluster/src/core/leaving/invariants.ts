@@ -5,9 +5,12 @@ import type { ClusterMap, MapContent } from '@engram/placement';
 import { hasDeparted, holdersIn, isVacating, markOf } from './leave-marks.js';
 import { hasOnlyGrown, isNewcomer } from './newcomers.js';
 
-/** How many nodes it takes to keep as many replicas as there are, and up to three voters. */
-export function nodesNeeded({ roster, table, policies, voters }: ClusterMap): number {
-  const followers = table.reduce((most, each) => Math.max(most, each.followers.length), 0);
+/** How many nodes it takes to keep as many replicas as there are or will be again, and up to three voters. */
+export function nodesNeeded({ roster, table, policies, voters, copiesReached = 1 }: ClusterMap): number {
+  const members = roster.filter((node) => node.state === 'active' && !isVacating(node)).length;
+  // A node with a new disk has no replica for a while, and cannot take another's place besides its own.
+  const regained = Math.min(copiesReached, members) - 1;
+  const followers = table.reduce((most, each) => Math.max(most, each.followers.length), regained);
   // Two nodes both vote only while the one vote passes between them.
   const votes = roster.length < 3 ? 1 : Math.min(3, voters.length);
   return Math.max(1 + Math.min(followers, policies.followersWanted), votes);

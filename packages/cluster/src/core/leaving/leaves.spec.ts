@@ -503,6 +503,24 @@ test.each([
   ],
 ])('the steps of a node that %s', (_title, plan, given, expected) => expect(story({ plan, ...given })).toBe(expected));
 
+const hasNewDisk = ({ roster }) => ({
+  roster: roster.map((node) => (node.id === 'c' ? rosterNode('c', { probation: 'newcomer' }) : node)),
+});
+const withoutC = {
+  roster: [rosterNode('a'), rosterNode('b'), rosterNode('c', { storageId: 'lost' })],
+  table: [placed('a', ['b'])],
+  voters: [rosterNode('a'), rosterNode('b')],
+};
+
+test.each([
+  ['keeps its place while another node fills a new disk', withoutC, { 100: hasNewDisk }, ''],
+  ['is replaced if a further node joins meanwhile', withoutC, { 100: hasNewDisk, 1000: joins }, '1 b replaced'],
+  ['is replaced in a cluster of two', { ...withoutC, copiesReached: 2 }, { 100: hasNewDisk }, '0 b replaced'],
+])('a node that is away %s', (_title, map, events, expected) => {
+  const ports = { isInCharge: no };
+  expect(story({ ...bIsAway, absentNodes: 'replace', map, events, ports })).toBe(expected);
+});
+
 const questions = {
   awaited: (leaves, map, now) => leaves.awaited(map, now),
   yields: (leaves, map, now) => leaves.yields && !leaves.register(map, cardOf('a'), now),
