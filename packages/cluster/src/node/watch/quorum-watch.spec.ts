@@ -20,3 +20,11 @@ test('a quorum outlasts each lost lease by three seconds', () => {
     expect([0, 2_999, 1].map((ms) => (clock.advance(ms), watch.hasQuorum()))).toEqual([true, true, false]);
   }
 });
+
+test('a quorum has no gap between the end of a lease and the report of that', () => {
+  const clock = new ManualClock();
+  const watch = new QuorumWatch({ core: { holdsLease: () => false, hearsMajority: () => false } }, clock);
+  watch.leaseChanged(true);
+  clock.advance(800);
+  expect(watch.hasQuorum()).toBe(true);
+});

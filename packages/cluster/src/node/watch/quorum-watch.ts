@@ -17,6 +17,8 @@ type WatchedNode = Pick<ClusterDriver, 'core' | 'map' | 'leads' | 'isInMinorityM
 export class QuorumWatch {
   readonly #node: WatchedNode;
   readonly #clock: Clock;
+  /** As last reported. A lease runs out before the core is woken to say so, and its grace must follow without a gap. */
+  #isLeaseHeld = false;
   #leaseLostAt: Instant | undefined;
 
   constructor(node: WatchedNode, clock: Clock) {
@@ -25,12 +27,14 @@ export class QuorumWatch {
   }
 
   leaseChanged(isHeld: boolean): void {
+    this.#isLeaseHeld = isHeld;
     this.#leaseLostAt = isHeld ? undefined : this.#clock.now();
   }
 
   hasQuorum(): boolean {
     const now = this.#clock.now();
     return (
+      this.#isLeaseHeld ||
       this.#node.core?.holdsLease(now) === true ||
       this.#node.core?.hearsMajority(now) === true ||
       (this.#leaseLostAt !== undefined && msBetween(this.#leaseLostAt, now) < quorumGraceMs)
