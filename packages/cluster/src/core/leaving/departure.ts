@@ -215,8 +215,20 @@ export class Departure {
     const attendance = this.#attendance;
     const isHelped = stillVacating(map).some(({ id }) => this.#canFillIn(map) || attendance.isPresent(id));
     if (isHelped || attendance.provenToSpare(map) >= 0) return false;
-    const waitMs = map.roster.length < 3 ? graceMs : patienceMs + pointlessMs;
+    const turnMs = map.roster.length < 3 ? graceMs : patienceMs + pointlessMs;
+    const waitMs = this.#goesSecond(map) ? 2 * turnMs : turnMs;
     return msBetween(this.#since, now) >= Math.min(waitMs, this.#plan.timeoutMs);
+  }
+
+  /**
+   * A waiting node can return only after it has stopped, so not all give up together. As many go first as the others need back.
+   * Those have the lowest names, because a StatefulSet removes the highest for good. A wrong guess costs only the wait.
+   */
+  #goesSecond(map: ClusterMap): boolean {
+    const { id: self } = this.#ports;
+    const isLower = (id: NodeId): boolean => (id.length === self.length ? id < self : id.length < self.length);
+    const first = map.roster.filter((node) => markOf(node) === 'waiting' && isLower(node.id));
+    return first.length + this.#attendance.provenToSpare(map) >= 0;
   }
 
   #isFree(map: ClusterMap | undefined, now: Instant): boolean {

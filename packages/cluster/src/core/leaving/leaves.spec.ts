@@ -503,6 +503,17 @@ test.each([
   ],
 ])('the steps of a node that %s', (_title, plan, given, expected) => expect(story({ plan, ...given })).toBe(expected));
 
+test.each([
+  ['first if it has the lowest name', 'abc', ['b'], '0 a waiting, 8 unaided'],
+  ['first if the lower ones are too few to stay', '1abc', ['1', 'b'], '0 a waiting, 8 unaided'],
+  ['second if they are enough', '12abc', ['1', '2', 'b'], '0 a waiting, 16 unaided'],
+  ['before a name that is longer', ['10', 'a', 'b', '11', 'c'], ['10', '11', 'b'], '0 a waiting, 8 unaided'],
+])('of several that wait in vain, a node goes %s', (_title, nodes, waiting, expected) => {
+  const given = { nodes, marks: Object.fromEntries(waiting.map((id) => [id, 'waiting'])) };
+  const ports = { areVotersSettled: no };
+  expect(story({ plan: plain, ...given, ports })).toBe(expected);
+});
+
 const hasNewDisk = ({ roster }) => ({
   roster: roster.map((node) => (node.id === 'c' ? rosterNode('c', { probation: 'newcomer' }) : node)),
 });

@@ -20,6 +20,17 @@ test('with lasting disks and a plain leave, five pods roll, scale to three, and 
   expect({ violations, excuse }).toEqual({ violations: [], excuse: undefined });
 });
 
+test('six such pods scale to three while two of those three are evicted, and no majority is lost', async () => {
+  const setUp = setUpOf(1, '10-to-3');
+  const changes = [
+    { kind: 'scale', to: 3 },
+    { kind: 'drain', pods: 2 },
+  ];
+  const plan = { ...setUp.plan, controller: 'stateful-set', isOrdered: false, keepsDisks: true, changes };
+  const { violations, excuse } = await runPodTrial({ ...setUp, leave: 'plain', size: 6, partitions: 4, plan });
+  expect({ violations, excuse }).toEqual({ violations: [], excuse: undefined });
+});
+
 const returning = { size: 3, leave: 'plain' };
 const restart = {
   controller: 'stateful-set',
