@@ -82,7 +82,7 @@ export const measured = {
   processBytes: 150e6,
   memoryBytes: 364,
   /** What a key adds: its version, its term, and the list of its memory's terms (`endurance`). */
-  keyBytes: 1_000,
+  keyBytes: 1_500,
   /** A small node keeps less garbage, so its process takes only this share of its RAM. */
   smallProcess: { share: 0.25, bytesMin: 75e6 },
   /** What the index of a space takes beyond that, unless the space is small and has no vectors (`npm run bench -- ram-plan`). */
