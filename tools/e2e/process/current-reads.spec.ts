@@ -42,6 +42,10 @@ test('in a rolling restart, no get of a client without retries fails', async () 
   const wrong: unknown[] = [];
   let sent = 0;
   for (const stopped of copies.nodes) {
+    // A node that leads nothing may be settled before it has its first lease.
+    for (const node of copies.nodes)
+      await expect.poll(async () => (await fetch(`${node.process.url}/readyz`)).status).toBe(200);
+    const processes = copies.nodes.map(({ process }) => process);
     let isBack = false;
     const getting = copies.others(stopped).flatMap((node) =>
       spaces.map(async (space) => {
@@ -54,8 +58,8 @@ test('in a rolling restart, no get of a client without retries fails', async () 
     expect(await stopped.process.kill('SIGTERM')).toBe(0);
     await copies.settle().finally(() => (isBack = true));
     await Promise.all(getting);
+    expect(wrong, processes.map(({ name, output }) => `── ${name}\n${output()}`).join('\n')).toEqual([]);
   }
-  expect(wrong).toEqual([]);
   expect(sent).toBeGreaterThan(100);
 });
 
