@@ -44,7 +44,7 @@ test('in a rolling restart, no get of a client without retries fails', async () 
   for (const stopped of copies.nodes) {
     // A node that leads nothing may be settled before it has its first lease.
     for (const node of copies.nodes)
-      await expect.poll(async () => (await fetch(`${node.process.url}/readyz`)).status).toBe(200);
+      await expect.poll(async () => (await copies.ask(node, 'GET', '/readyz')).status).toBe(200);
     const processes = copies.nodes.map(({ process }) => process);
     let isBack = false;
     const getting = copies.others(stopped).flatMap((node) =>
