@@ -12,6 +12,7 @@ export default library(
     'src/msgpack-texts.ts',
     'src/options.ts',
     'src/packr.ts',
+    'src/text-map.ts',
     'src/timing.ts',
     'src/values.ts',
     'src/node/internal.ts',

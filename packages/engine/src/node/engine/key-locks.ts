@@ -2,7 +2,7 @@ import type { Operation } from '@engram/memory';
 import { isVersion, slotOf } from '@engram/memory/internal/node';
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import { assert } from '@engram/kernel/internal/core';
-import { InFlight } from '@engram/kernel/internal/in-flight';
+import { TextMap } from '@engram/kernel/internal/text-map';
 
 /** The locks that one write needs. All that it does not share must be free. */
 export interface Claims {
@@ -25,13 +25,13 @@ const putsOfTurnMax = 4_096;
 
 /** The locks of writes that succeed or fail together. Others rarely wait for them, so the promise is created only then. */
 export class LockSet {
-  readonly #held: InFlight<string, LockSet>;
+  readonly #held: TextMap<string, LockSet>;
   readonly #claims: string[] = [];
   #turns: SharedTurn[] | undefined;
   #landed: Promise<void> | undefined;
   #settle: (() => void) | undefined;
 
-  constructor(held: InFlight<string, LockSet>) {
+  constructor(held: TextMap<string, LockSet>) {
     this.#held = held;
   }
 
@@ -77,7 +77,7 @@ export class SharedTurn extends LockSet {
   #entered = 0;
   #left = 0;
 
-  constructor(held: InFlight<string, LockSet>, terms: TurnTerms) {
+  constructor(held: TextMap<string, LockSet>, terms: TurnTerms) {
     super(held);
     this.terms = terms;
   }
@@ -106,7 +106,7 @@ export class SharedTurn extends LockSet {
  * the first one has succeeded or failed. The queue of the log bounds the number of locks.
  */
 export class KeyLocks {
-  readonly #held = new InFlight<string, LockSet>();
+  readonly #held = new TextMap<string, LockSet>();
 
   /** Resolves when the write that holds the key has succeeded or failed. Undefined when the key is free. */
   whenReleased(claim: string): Promise<void> | undefined {
@@ -142,7 +142,7 @@ export class KeyLocks {
 
   /** Resolves when every lock that is held now has been released. */
   async settled(): Promise<void> {
-    await Promise.all(Array.from(this.#held.view.values(), ({ landed }) => landed));
+    await Promise.all(Array.from(this.#held.values(), ({ landed }) => landed));
   }
 }
 

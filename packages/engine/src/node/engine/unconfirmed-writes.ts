@@ -6,7 +6,7 @@
  * Everywhere else the write is *in doubt*: it may have been acknowledged, and is shown once a quorum is known to have it.
  */
 import { EngramError, type MemoryId, type SpaceId } from '@engram/kernel';
-import { InFlight } from '@engram/kernel/internal/in-flight';
+import { TextMap } from '@engram/kernel/internal/text-map';
 import type { HeldMemories, LoggedOperation, Operation, Position, SpacePolicy } from '@engram/memory';
 import { inGeneration, isKeyed, slotOf, spaceOfOperation } from '@engram/memory/internal/node';
 import type { ReplicaProgress } from '@engram/replication/core';
@@ -82,7 +82,7 @@ export class UnconfirmedWrites {
   readonly #levels = new WeakMap<Operation, AckLevel>();
   readonly #partitions = new Map<number, PartitionWrites>();
   /** By the id alone, because building a key with the space would cost more than the rest of a write here. */
-  readonly #byId = new InFlight<MemoryId, readonly UnconfirmedWrite[]>();
+  readonly #byId = new TextMap<MemoryId, readonly UnconfirmedWrite[]>();
   #bytes = 0;
 
   constructor(parts: UnconfirmedWritesParts) {

@@ -1,5 +1,6 @@
 import type { MemoryId } from '@engram/kernel';
 import { mix32 } from '@engram/kernel/internal/core';
+import { TextMap } from '@engram/kernel/internal/text-map';
 import { grown, isShared, rowsAtFirst, zeros } from '../growable.js';
 import { offsetOf, sliceClassFor, type Slices } from '../postings/slices.js';
 import type { ImagePart, ImageReader, ImageWriter } from '../table/table-image.js';
@@ -28,7 +29,7 @@ export class MemoryIds implements ImagePart {
   /** Slots that are not free. */
   #used = 0;
   /** Ids that found no place among their slots. */
-  readonly #others = new Map<MemoryId, number>();
+  #others: TextMap<MemoryId, number> | undefined;
   #size = 0;
 
   /** A test can pass fewer slots, so that some ids find no place. */
@@ -51,7 +52,7 @@ export class MemoryIds implements ImagePart {
   #find(id: MemoryId, words: number, hash: number): number | undefined {
     const slot = this.#slotOf(words, hash);
     if (slot !== undefined) return this.#slots[slot + 1]! - 1;
-    return this.#others.size === 0 ? undefined : this.#others.get(id);
+    return this.#others?.get(id);
   }
 
   /** Gives an ordinal that is not in use to an id. Returns false, without a change, if the id has one already. */
@@ -74,9 +75,9 @@ export class MemoryIds implements ImagePart {
   remove(id: MemoryId): number | undefined {
     const words = write(id);
     const slot = this.#slotOf(words, hashOf(words));
-    const ordinal = slot === undefined ? this.#others.get(id) : this.#slots[slot + 1]! - 1;
+    const ordinal = slot === undefined ? this.#others?.get(id) : this.#slots[slot + 1]! - 1;
     if (ordinal === undefined) return undefined;
-    if (slot === undefined) this.#others.delete(id);
+    if (slot === undefined) this.#others!.delete(id);
     else this.#slots[slot + 1] = removed;
     this.#slices.free(this.#addresses[ordinal]!, sliceClassFor(words));
     this.#addresses[ordinal] = 0;
@@ -130,19 +131,16 @@ export class MemoryIds implements ImagePart {
 
   /** Without the slices, which must be read first. */
   writeTo(image: ImageWriter): void {
-    image.addNumbers(this.#used, this.#size, this.#others.size);
-    for (const ordinal of this.#others.values()) image.addNumbers(ordinal);
+    image.addNumbers(this.#used, this.#size, this.#others?.size ?? 0);
+    for (const ordinal of this.#others?.values() ?? []) image.addNumbers(ordinal);
     image.addArrays(this.#addresses, this.#slots);
   }
 
   readFrom(image: ImageReader): void {
     [this.#used, this.#size] = [image.number(), image.number()];
     [this.#addresses, this.#slots] = [image.array(this.#addresses), image.array(this.#slots)];
-    this.#others.clear();
-    for (let left = image.number(); left > 0; left--) {
-      const ordinal = image.number();
-      this.#others.set(this.of(ordinal), ordinal);
-    }
+    this.#others = undefined;
+    for (let left = image.number(); left > 0; left--) this.#addOther(image.number());
   }
 
   /** The slot of the id in `written`. */
@@ -179,7 +177,11 @@ export class MemoryIds implements ImagePart {
       this.#slots[slot + 1] = ordinal + 1;
       return;
     }
-    this.#others.set(this.of(ordinal), ordinal);
+    this.#addOther(ordinal);
+  }
+
+  #addOther(ordinal: number): void {
+    (this.#others ??= new TextMap()).set(this.of(ordinal), ordinal);
   }
 
   /** Drops the slots of removed ids, and doubles the number of slots unless that is enough. */

@@ -1,4 +1,5 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
+import { TextMap } from '@engram/kernel/internal/text-map';
 import type { SpaceRecord } from '../records/record-codec.js';
 import type { SpaceDeletion } from '../erasure/space-deletions.js';
 
@@ -20,7 +21,7 @@ export interface Position {
  * together with its log position. So lmdb has either all of it or nothing, at whatever moment the process dies.
  */
 export class Overlay {
-  readonly memories = new Map<SpaceId, Map<MemoryId, PendingRecord>>();
+  readonly memories = new Map<SpaceId, TextMap<MemoryId, PendingRecord>>();
   /** Undefined marks a resolved conflict. */
   readonly conflicts = new Map<SpaceId, Map<MemoryId, Uint8Array | undefined>>();
   /** Undefined marks a removed space. */
@@ -62,7 +63,7 @@ export class Overlay {
 
   put(space: SpaceId, id: MemoryId, record: PendingRecord): void {
     let records = this.memories.get(space);
-    if (records === undefined) this.memories.set(space, (records = new Map()));
+    if (records === undefined) this.memories.set(space, (records = new TextMap()));
     const earlier = records.get(id);
     if (earlier !== undefined && this.unwritten.delete(earlier)) this.unwritten.add(record);
     this.bytes += bytesOf(record) - bytesOf(earlier);

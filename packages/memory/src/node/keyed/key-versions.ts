@@ -1,31 +1,32 @@
 /** A store keeps one record of each key: its latest version. All earlier ones count as forgotten, so versions merge in any order. */
 import type { MemoryId } from '@engram/kernel';
 import { isOutOfMemory } from '@engram/kernel/internal/node';
+import { TextMap } from '@engram/kernel/internal/text-map';
 import type { Memory } from '../../core/memory.js';
 import { supersededBy } from '../../core/metadata.js';
-import { PackedVersions, type RecordSummary, type Versions } from './packed-versions.js';
+import { PackedVersions, rowsPerPage, type RecordSummary, type Versions } from './packed-versions.js';
 import { isLater, isVersion, slotOf } from './version-ids.js';
 
 /** The keys of a space, forgotten ones included. */
 export const keysOfSpaceMax = 8_000_000;
+/** Once a space packs its keys, so few stay unpacked that they do not reach the old generation. */
+const youngSlotsMax = 64;
 
 /** The versions of the keys of one space. Each method takes a slot, or any version of its key. */
 export class KeyVersions {
   /** The keys that were written lately. Such an entry goes before the packed one of its key. */
-  readonly #slots = new Map<MemoryId, Versions>();
-  readonly #slotsMax: number;
-  /** A new iterator would pass all deleted entries again. */
-  #oldest: Iterator<[MemoryId, Versions]> | undefined;
+  #slots = new TextMap<MemoryId, Versions>();
+  #slotsMax: number;
   #packed: PackedVersions | undefined;
   #size = 0;
   /** A write asks several times in a row, and the map would hash each new slice of its id. */
   #lastAsked: MemoryId | undefined;
   #lastFound: Versions | undefined;
-  /** Whether that is a copy of a packed entry. A read does not keep it, because it would live until the next full collection. */
+  /** Whether that is a copy of a packed entry. A read does not keep it. */
   #isCopy = false;
 
-  /** @param slotsMax At least 2. A test can pass few. */
-  constructor(slotsMax = 65_536) {
+  /** @param slotsMax With fewer keys, none is packed. A test can pass 2. */
+  constructor(slotsMax = rowsPerPage) {
     this.#slotsMax = slotsMax;
   }
 
@@ -116,18 +117,18 @@ export class KeyVersions {
     return versions;
   }
 
-  /** Packs up to two others, because a key may have had to stay. */
   #add(slot: MemoryId, versions: Versions): void {
-    for (let left = 2; left > 0 && this.#slots.size >= this.#slotsMax; left--) this.#packOldest();
+    if (this.#slots.size >= this.#slotsMax) this.#packAll();
     this.#slots.set(slot, versions);
   }
 
-  #packOldest(): void {
-    this.#oldest ??= this.#slots.entries();
-    const [slot, versions] = this.#oldest.next().value as [MemoryId, Versions];
-    const isPacked = versions.shown === versions.latest && this.#pack(slot, versions);
-    this.#slots.delete(slot);
-    if (!isPacked) this.#slots.set(slot, versions);
+  /** The keys that have to stay raise the limit, so that each is looked at only a few times. */
+  #packAll(): void {
+    const staying = new TextMap<MemoryId, Versions>();
+    for (const [slot, versions] of this.#slots)
+      if (versions.shown !== versions.latest || !this.#pack(slot, versions)) staying.set(slot, versions);
+    this.#slots = staying;
+    this.#slotsMax = Math.min(this.#slotsMax, youngSlotsMax) + 2 * staying.size;
   }
 
   #pack(slot: MemoryId, versions: Versions): boolean {

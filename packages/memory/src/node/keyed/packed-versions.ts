@@ -21,7 +21,7 @@ export interface Versions extends RecordSummary {
 const bytesAt = versionLength;
 const fingerprintAt = bytesAt + 4;
 const rowBytes = fingerprintAt + 8;
-const rowsPerPage = 4_096;
+export const rowsPerPage = 4_096;
 
 /** The versions of keys, outside of the heap. As objects, a million keys would hold up the requests during each full collection. */
 export class PackedVersions {

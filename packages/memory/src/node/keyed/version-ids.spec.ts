@@ -1,3 +1,4 @@
+import { TextMap } from '@engram/kernel/internal/text-map';
 import { expect, test, vi } from 'vitest';
 import { simulatedStore } from '../../../test/simulated-store.js';
 import { clearRecentSlots, epochOf, nextVersion, slotOfKey } from './version-ids.js';
@@ -24,7 +25,7 @@ test('a key keeps its slot among more keys than are remembered, and a bad key is
 
 test('many keys replace the remembered ones seldom, but a key that has become popular gets its turn', () => {
   clearRecentSlots();
-  const set = vi.spyOn(Map.prototype, 'set');
+  const set = vi.spyOn(TextMap.prototype, 'set');
   for (let at = 0; at < 32_000; at++) {
     slotOfKey(`${at}`.padEnd(1_000, '.'));
     if (at > 10_000) slotOfKey('popular');
@@ -39,13 +40,16 @@ test('many keys replace the remembered ones seldom, but a key that has become po
 test('a purge takes the recent keys out of RAM', async () => {
   const store = await simulatedStore();
   clearRecentSlots();
-  const set = vi.spyOn(Map.prototype, 'set');
-  slotOfKey('ada@example.com');
-  const [recent] = set.mock.contexts;
-  set.mockRestore();
-  expect(recent.has('ada@example.com')).toBe(true);
+  const isRemembered = () => {
+    const get = vi.spyOn(TextMap.prototype, 'get');
+    slotOfKey('ada@example.com');
+    const [{ value }] = get.mock.results;
+    get.mockRestore();
+    return value !== undefined;
+  };
+  expect([isRemembered(), isRemembered()]).toEqual([false, true]);
 
   await store.purge.run();
 
-  expect(recent.has('ada@example.com')).toBe(false);
+  expect(isRemembered()).toBe(false);
 });

@@ -10,7 +10,9 @@
  */
 import { hash } from 'node:crypto';
 import { EngramError, type Hlc, type MemoryId } from '@engram/kernel';
+import { TextMap } from '@engram/kernel/internal/text-map';
 import { checkKey } from '../../core/metadata.js';
+import { ownCopy } from '../../core/text/own-copy.js';
 
 export const keyedPrefix = ':key:' as MemoryId;
 const hashLength = 22;
@@ -20,8 +22,8 @@ const numberMax = 16 ** digits - 1;
 export const versionLength = slotLength + 1 + 2 * digits + 16;
 const pattern = /^:key:[\w-]{22}(?::[0-9a-f]{40})?$/;
 
-/** The slots of recent keys. One that is used again costs no hash, and V8 finds it faster in a map. */
-const recentSlots = new Map<unknown, MemoryId>();
+/** The slots of recent keys. One that is used again costs no SHA-256. */
+let recentSlots = new TextMap<string, MemoryId>();
 /** About what the keys would take that were hashed since `recentSlots` was empty. It has the first of them. */
 let hashedBytes = 0;
 const recentBytesMax = 4 * 2 ** 20;
@@ -30,18 +32,18 @@ const renewalBytes = 16 * recentBytesMax;
 
 /** @throws EngramError `invalid_argument` for something that is no key */
 export function slotOfKey(key: unknown): MemoryId {
-  const known = recentSlots.get(key);
+  const known = typeof key === 'string' ? recentSlots.get(key) : undefined;
   if (known !== undefined) return known;
   checkKey(key);
   if (hashedBytes >= renewalBytes) clearRecentSlots();
   const slot = (keyedPrefix + hash('sha256', key, 'base64url').slice(0, hashLength)) as MemoryId;
-  if (hashedBytes < recentBytesMax) recentSlots.set(key, slot);
+  if (hashedBytes < recentBytesMax) recentSlots.set(ownCopy(key), slot);
   hashedBytes += 128 + 2 * key.length;
   return slot;
 }
 
 export function clearRecentSlots(): void {
-  recentSlots.clear();
+  recentSlots = new TextMap();
   hashedBytes = 0;
 }
 

@@ -1,5 +1,6 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import { isOutOfMemory } from '@engram/kernel/internal/node';
+import { TextMap, type ReadonlyTextMap } from '@engram/kernel/internal/text-map';
 import type { Memory } from '../../core/memory.js';
 import type { UnreadTexts } from '../../core/backlog/unread-texts.js';
 import { correctionOf } from '../../core/rows/superseded.js';
@@ -87,7 +88,7 @@ export class SpaceState {
   /** Ids whose record was damaged when the index was rebuilt. The index has them without content. */
   #placeholders: Set<MemoryId> | undefined;
   readonly #host: SpaceHost;
-  #held: Map<MemoryId, HeldId> | undefined;
+  #held: TextMap<MemoryId, HeldId> | undefined;
   /** Counted apart from the index, which may be dropped in the middle of a change. */
   #memories = 0;
   #embedded: MemoryId | undefined;
@@ -162,13 +163,13 @@ export class SpaceState {
   }
 
   /** Undefined if no id is held. */
-  get held(): ReadonlyMap<MemoryId, Readonly<HeldId>> | undefined {
+  get held(): ReadonlyTextMap<MemoryId, Readonly<HeldId>> | undefined {
     return this.#held;
   }
 
   /** @param stored What the id has now. */
   hold(id: MemoryId, stored: Memory | undefined): void {
-    (this.#held ??= new Map()).set(id, { shown: stored, stored });
+    (this.#held ??= new TextMap()).set(id, { shown: stored, stored });
   }
 
   /** Changes what the index has under an id that is held. */
