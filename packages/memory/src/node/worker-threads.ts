@@ -9,9 +9,16 @@ import { avoidsWebAssembly } from '../core/web-assembly.js';
 import { startIndexer, type IndexPort } from './recall/index-port.js';
 import { JobSignals } from './recall/job-signals.js';
 import type { RecallThreads } from './recall/pooled-recalls.js';
+import type { FileJob, FileWrite, FileWriteHost } from './segments/file-write.js';
+import type { SegmentPlace } from './segments/segment-files.js';
+import type { WriterPort } from './segments/writer-port.js';
+import { suitsThread, WriterThread } from './segments/writer-thread.js';
 
-/** A thread either answers recalls or indexes. */
-type Role = { readonly signals: SharedArrayBuffer; readonly vectors: VectorAccess | undefined } | IndexPort;
+/** What a thread does. It is also its name. */
+type Role =
+  | { readonly name: 'recall'; readonly signals: SharedArrayBuffer; readonly vectors: VectorAccess | undefined }
+  | ({ readonly name: 'index' } & IndexPort)
+  | ({ readonly name: 'segment' } & WriterPort);
 
 export type WorkerData = Role & { readonly avoidsWebAssembly: boolean };
 
@@ -38,19 +45,24 @@ export function workerThreads(
 ): RecallThreads {
   checkNoOptions('workerThreads', count);
   if (!Number.isInteger(count) || count < 0) throw new OptionsError('count', 'must be a whole number of at least 0');
-  return { count, memoriesMin, sharesWork: true, start, startIndexer: startIndexThread, onFailure };
+  return { count, memoriesMin, sharesWork: true, start, startIndexer: startIndexThread, startWriter, onFailure };
 }
 
 function startIndexThread(events: IndexerEvents): Indexer {
-  return startIndexer(events, (port) => startWorker('index', port));
+  return startIndexer(events, (port) => startWorker({ name: 'index', ...port }));
 }
 
-function startWorker(name: string, role: Role): Worker {
+function startWriter(place: SegmentPlace, job: FileJob, host: FileWriteHost): FileWrite | undefined {
+  if (!suitsThread(job.segment.image)) return undefined;
+  return new WriterThread(place, job, host, (port) => startWorker({ name: 'segment', ...port }));
+}
+
+function startWorker(role: Role): Worker {
   const entry = entryBeside(import.meta.url);
   // The sources need the loader of this process.
   const isSource = entry.pathname.endsWith('.ts');
   return new Worker(entry, {
-    name,
+    name: role.name,
     workerData: { ...role, avoidsWebAssembly: avoidsWebAssembly() } satisfies WorkerData,
     transferList: 'port' in role ? [role.port] : [],
     execArgv: isSource ? process.execArgv.filter((flag) => flag.startsWith('--import=')) : [],
@@ -61,7 +73,7 @@ function startWorker(name: string, role: Role): Worker {
 /** The thread keeps the process alive only while it starts or has a job. */
 function start(events: RecallThreadEvents, vectors?: VectorAccess): RecallThread {
   const signals = new JobSignals();
-  const worker = startWorker('recall', { signals: signals.buffer, vectors });
+  const worker = startWorker({ name: 'recall', signals: signals.buffer, vectors });
   let isEnded = false;
   let lastJob = 0;
   let unanswered = 0;

@@ -74,6 +74,10 @@ export class IndexThread {
     return this.#run !== undefined || this.#tick < this.#startsFromTick;
   }
 
+  get isReady(): boolean {
+    return this.#run?.isReady === true;
+  }
+
   /** The backlogs of all tables that are lent. */
   get bytes(): number {
     let bytes = 0;
@@ -172,7 +176,7 @@ export class IndexThread {
     const host = this.#host;
     if (table.size < host.memoriesMin || !table.isShared || !table.textIndex.canChangeHands) return false;
     if (this.#run === undefined && table.texts.weight >= host.startWeight) this.#start();
-    return this.#run?.isReady === true;
+    return this.isReady;
   }
 
   #start(): void {

@@ -41,7 +41,7 @@ const types: readonly ColumnType<Column>[] = [
 ];
 /** A MiB takes about half a millisecond to copy and sum. */
 const pieceBytes = 2 ** 20;
-const timesPerPage = 4_096;
+export const timesPerPage = 4_096;
 const jsonBytesMax = 2 ** 26;
 const noBytes = new Uint8Array(4_096);
 
@@ -91,11 +91,12 @@ export class SegmentEncoder {
 
   /**
    * @param onCopied Called when the table may change.
+   * @param piecesMax The most MiB in a chunk.
    * @yields chunks that are valid until the next is asked for. Up to the last one of the table they are whole MiB, for direct writes
    */
-  *chunks(onCopied: () => void): Generator<Uint8Array, void> {
+  *chunks(onCopied: () => void, piecesMax = 4): Generator<Uint8Array, void> {
     const header = [this.#header];
-    const chunk = alignedBytes(chunkBytesOf(this.#header.length + this.bytes));
+    const chunk = alignedBytes(chunkBytesOf(this.#header.length + this.bytes, piecesMax));
     while (header.length > 0 || this.#restBytes > 0) {
       const ofHeader = fill(chunk, header);
       const ofTable = fill(chunk.subarray(ofHeader), this.#rest);
@@ -122,8 +123,8 @@ export class SegmentEncoder {
 }
 
 /** Each chunk waits for a turn of the event loop, and the changes of the table wait for all. So a large file has longer ones. */
-function chunkBytesOf(fileBytes: number): number {
-  const pieces = Math.min(Math.ceil(fileBytes / (64 * pieceBytes)), 4);
+function chunkBytesOf(fileBytes: number, piecesMax: number): number {
+  const pieces = Math.min(Math.ceil(fileBytes / (64 * pieceBytes)), piecesMax);
   return Math.min(pieces * pieceBytes, fileBytes);
 }
 

@@ -17,6 +17,13 @@ export interface Decoding<Result> {
   finish(): Result;
 }
 
+/** What another thread needs to write a file. */
+export interface SegmentPlace {
+  readonly directory: string;
+  /** One number in shared memory, which `SegmentFiles.hurry` sets. */
+  readonly hurry: Int32Array;
+}
+
 /** Where segments are kept, by their numbers. */
 export interface SegmentFiles {
   list(): readonly number[];
@@ -33,6 +40,8 @@ export interface SegmentFiles {
   remove(file: number): Promise<void>;
   /** No request waits for the disk any more, so writes and removals need not spare it. */
   hurry?(): void;
+  /** Throws if the directory is no longer that of this store. Files in RAM have no place. */
+  place?(): SegmentPlace;
 }
 
 /** A cache must not take the room that the log and the store need next. */
@@ -40,14 +49,23 @@ const reserveBytes = 256 * 2 ** 20;
 const batchBytes = 16 * 2 ** 20;
 /** The syncs of the log wait while the disk writes or discards, so it gets no more than this at once. */
 const stepBytes = 8 * 2 ** 20;
+const discardedBytes = 2 * 2 ** 20;
 
 /** The end of a file is not synced. A checksum finds those that a power failure has cut. */
-export function segmentFilesIn(directory: string, guard?: DirectoryGuard): SegmentFiles {
+export function segmentFilesIn(
+  directory: string,
+  guard?: DirectoryGuard,
+  hurry: Int32Array = new Int32Array(new SharedArrayBuffer(4)),
+): SegmentFiles {
   const pathOf = (file: number): string => pathIn(directory, file);
-  let isInHurry = false;
+  const isInHurry = (): boolean => Atomics.load(hurry, 0) === 1;
   return {
     hurry() {
-      isInHurry = true;
+      Atomics.store(hurry, 0, 1);
+    },
+    place() {
+      guard?.check();
+      return { directory, hurry };
     },
     list() {
       try {
@@ -74,7 +92,7 @@ export function segmentFilesIn(directory: string, guard?: DirectoryGuard): Segme
           while (at < chunk.length)
             at += (await handle.write(chunk, at, chunk.length - at, position + at)).bytesWritten;
           position += chunk.length;
-          if (unsyncedBytes < stepBytes || isInHurry) continue;
+          if (unsyncedBytes < stepBytes || isInHurry()) continue;
           await syncFile(handle, 'data');
           unsyncedBytes = 0;
         }
@@ -93,7 +111,7 @@ export function segmentFilesIn(directory: string, guard?: DirectoryGuard): Segme
     async remove(file) {
       guard?.check();
       // The removal reports what is wrong with the file.
-      await shrink(pathOf(file), () => isInHurry).catch(() => undefined);
+      await shrink(pathOf(file), isInHurry).catch(() => undefined);
       await removePath(pathOf(file), { force: true });
     },
   };
@@ -103,7 +121,7 @@ export function segmentFilesIn(directory: string, guard?: DirectoryGuard): Segme
 async function shrink(path: string, isInHurry: () => boolean): Promise<void> {
   const { size, nlink } = await lstat(path);
   if (nlink > 1) return;
-  for (let left = size - stepBytes; left > 0 && !isInHurry(); left -= stepBytes) await truncate(path, left);
+  for (let left = size - discardedBytes; left > 0 && !isInHurry(); left -= discardedBytes) await truncate(path, left);
 }
 
 /** Fills the targets on the thread pool. All reads begin before this returns, and need no turn of the event loop. */

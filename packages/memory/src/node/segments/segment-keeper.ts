@@ -8,7 +8,7 @@ import type { SpaceTable } from '../spaces/space-table.js';
 import type { KeptSegment, LoadedSegments } from './load-segments.js';
 import { encodeSegmentRecord, headKey, tailKey, type SpaceCounts } from './segment-records.js';
 import { isDue, isDueAtStop, isUseless, quietMs, retryAfterMs } from './segment-schedule.js';
-import { writeSegment, type SegmentWriterParts } from './write-segment.js';
+import { writeSegment, type SegmentWriterParts, type Work } from './write-segment.js';
 
 export interface SegmentKeeperParts extends SegmentWriterParts {
   readonly spaces: SpaceTable;
@@ -24,11 +24,9 @@ export interface SegmentKeeperParts extends SegmentWriterParts {
   onProblem(space: SpaceId, reason: string): void;
 }
 
-interface Writing {
+interface Writing extends Work {
   readonly space: SpaceId;
-  readonly isAtRest: boolean;
   isCancelled: boolean;
-  hasRemains: boolean;
   done?: Promise<void>;
 }
 
@@ -251,7 +249,10 @@ export class SegmentKeeper {
   #drop(space: SpaceId): void {
     const kept = this.#kept.get(space);
     if (kept === undefined) return;
-    if (this.#writing?.space === space) this.#writing.isCancelled = true;
+    if (this.#writing?.space === space) {
+      this.#writing.isCancelled = true;
+      this.#writing.onCancel?.();
+    }
     this.#discard(kept, kept.tail.length);
     this.#unusedKeys.push(headKey(space));
     this.#kept.delete(space);

@@ -8,7 +8,9 @@ import { deletionFingerprint, policyFingerprint, without, type RecordDigests } f
 import type { SpaceState } from '../spaces/space-state.js';
 import type { SpaceTable } from '../spaces/space-table.js';
 import type { ResolvedStoreOptions } from '../store-options.js';
+import type { FileJob, FileWrite, FileWriteHost } from './file-write.js';
 import { loadSegments } from './load-segments.js';
+import type { SegmentFiles } from './segment-files.js';
 import { SegmentKeeper } from './segment-keeper.js';
 import type { SpaceCounts } from './segment-records.js';
 import type { SegmentsAhead } from './segments-ahead.js';
@@ -33,6 +35,7 @@ export function openSegments(store: StoreParts): SegmentKeeper | undefined {
   const { database, options, committer, spaces, digests, expiryTimes } = store;
   const { ram, onSegmentProblem: onProblem = () => undefined } = options;
   if (database.segments === undefined) return undefined;
+  const { files } = database.segments;
   const loaded = loadSegments({
     database,
     spaces,
@@ -44,7 +47,7 @@ export function openSegments(store: StoreParts): SegmentKeeper | undefined {
   });
   return new SegmentKeeper(
     {
-      files: database.segments.files,
+      files,
       spaces,
       expiryTimes,
       clock: options.clock ?? backgroundClock,
@@ -53,12 +56,19 @@ export function openSegments(store: StoreParts): SegmentKeeper | undefined {
       hasPending: (space) => committer.overlay.memories.has(space),
       hasRoomFor: (bytes) => ram === undefined || bytes <= ram.limitBytes / (ram.shortage === undefined ? 8 : 64),
       until: (isOver) => store.indexes.pace.until(isOver),
+      startThread: (job, host) => onThread(store, files, job, host),
       askForCommit: store.askForCommit,
       flush: () => committer.flush(),
       onProblem,
     },
     loaded,
   );
+}
+
+/** An index thread shows that threads work here, and have the RAM. */
+function onThread(store: StoreParts, files: SegmentFiles, job: FileJob, host: FileWriteHost): FileWrite | undefined {
+  if (store.indexes.pace.thread?.isReady !== true || files.place === undefined) return undefined;
+  return store.options.recallThreads?.startWriter?.(files.place(), job, host);
 }
 
 function countsOf(state: SpaceState, { digests, generationOf }: StoreParts): SpaceCounts {

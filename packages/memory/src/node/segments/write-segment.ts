@@ -3,7 +3,7 @@ import { canAllocate } from '../../core/growable.js';
 import type { GuardedTable, TableReader } from '../../core/table/guarded-table.js';
 import type { ExpiryTimes } from '../expiry-times.js';
 import type { SpaceState } from '../spaces/space-state.js';
-import { SegmentEncoder } from './segment-codec.js';
+import { writeFile, type FileJob, type FileWrite, type FileWriteHost } from './file-write.js';
 import { segmentEdition } from './segment-edition.js';
 import type { SegmentFiles } from './segment-files.js';
 import type { SegmentFile } from './segment-records.js';
@@ -16,10 +16,9 @@ export interface SegmentWriterParts {
   hasRoomFor(bytes: number): boolean;
   /** As in `IndexingPace`. */
   until(isOver: () => boolean): Promise<void> | undefined;
+  /** Undefined if the main thread is to write the file. */
+  readonly startThread?: (job: FileJob, host: FileWriteHost) => FileWrite | undefined;
 }
-
-/** Copying this much takes about two milliseconds. */
-const copiedPerTurnBytes = 4 * 2 ** 20;
 
 /** One hold of a table, from the wait for its backlog to the end of its file. */
 class Hold implements TableReader {
@@ -44,9 +43,11 @@ class Hold implements TableReader {
   }
 }
 
-interface Work {
+export interface Work {
   /** Once it is, the file is left incomplete. */
   readonly isCancelled: boolean;
+  /** Must be called then. */
+  onCancel?: () => void;
   readonly isAtRest: boolean;
   /** Hears whether the file has postings of memories that are gone. */
   hasRemains: boolean;
@@ -54,7 +55,7 @@ interface Work {
 
 /**
  * Writes the index of a space as it is now. Changes of the table wait meanwhile, at first for its backlog, which a bulk load never
- * lets end. Returns undefined if it has lost the table by then.
+ * lets end. Returns undefined if it has lost the table by then, or is cancelled.
  */
 export async function writeSegment(
   parts: SegmentWriterParts,
@@ -78,60 +79,37 @@ export async function writeSegment(
     if (table.isReleased) throw new Error('there is no RAM for its index, or that was lost with a thread');
     work.hasRemains ||= complete.postings.marks.size > 0;
     const expiryTimes = parts.expiryTimes.of(space);
-    const encoder = new SegmentEncoder({ image: complete.image(), unsettled, embedded, expiryTimes });
-    return await writeHeld(parts, file, encoder, table, hold, work);
+    const segment = { image: complete.image(), unsettled, embedded, expiryTimes };
+    const written = await writeHeld(parts, { file, segment, isPassing: !work.isAtRest }, table, hold, work);
+    return written && { ...written, file, edition: segmentEdition };
   } finally {
     table.leave(hold);
   }
 }
 
-/** If the changes of the table cannot wait for the disk, the rest of it is copied in RAM. */
-async function writeHeld(
-  { files, clock, hasRoomFor }: SegmentWriterParts,
-  file: number,
-  encoder: SegmentEncoder,
+function writeHeld(
+  { files, clock, hasRoomFor, startThread }: SegmentWriterParts,
+  job: FileJob,
   table: GuardedTable,
   hold: Hold,
   work: Work,
-): Promise<SegmentFile> {
-  let isLost = false;
-  const canCopy = (): boolean => hasRoomFor(encoder.restBytes) && canAllocate(encoder.restBytes);
-  /** Returns whether the table is still needed. */
-  const copy = (bytes: number): boolean => {
-    if (isLost || encoder.restBytes === 0) return false;
-    try {
-      isLost = work.isCancelled || !canCopy();
-      if (!isLost) encoder.copyRest(Math.max(0, encoder.restBytes - bytes));
-    } catch {
-      isLost = true;
-    }
-    return !isLost && encoder.restBytes > 0;
-  };
-  const copyInTurns = (): void => (copy(copiedPerTurnBytes) ? clock.soon(copyInTurns) : table.leave(hold));
+): FileWrite['written'] {
+  const canCopy = (bytes: number): boolean => hasRoomFor(bytes) && canAllocate(bytes);
+  const host = { clock, canCopy, onFree: () => table.leave(hold) };
+  const write = startThread?.(job, host) ?? writeFile(files, job, host);
   let isInHurry = false;
   let lacksRoom = false;
+  work.onCancel = () => write.cancel();
   hold.passTo({
-    revoke: () => void copy(Infinity),
+    revoke: () => write.copyNow(),
     hurry(isAwaited) {
       if (isInHurry) return;
       // Without RAM for a copy, the disk has the time until somebody waits.
-      lacksRoom ||= !isAwaited && !canCopy();
+      lacksRoom ||= !isAwaited && !canCopy(write.restBytes);
       if (lacksRoom && !isAwaited) return;
       isInHurry = true;
-      clock.soon(copyInTurns);
+      write.copySoon();
     },
   });
-  const chunks = function* (): Iterable<Uint8Array> {
-    for (const chunk of encoder.chunks(() => table.leave(hold))) {
-      if (work.isCancelled) return;
-      if (isLost) throw new Error('the space changes fast, and there is no RAM for a copy of its index');
-      yield chunk;
-    }
-  };
-  try {
-    await files.write(file, encoder.bytes, chunks(), !work.isAtRest);
-  } finally {
-    isLost = true;
-  }
-  return { file, fileBytes: encoder.bytes, checksum: encoder.checksum, edition: segmentEdition };
+  return write.written;
 }
