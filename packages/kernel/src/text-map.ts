@@ -85,7 +85,8 @@ export class TextMap<Key extends string, Value> {
 
 export type ReadonlyTextMap<Key extends string, Value> = Omit<TextMap<Key, Value>, 'set' | 'delete'>;
 
-/** V8 has no secret for the hash of a number, so a client could otherwise fill one bucket. No result depends on it. */
+/** V8 has no secret for the hash of a number, so a client could otherwise fill one bucket. */
+// oxlint-disable-next-line core/no-restricted-properties -- Only the time of a look-up depends on it.
 const secret = (Math.random() * 2 ** 32) | 0;
 
 /** Of 30 bits, which V8 keeps without an allocation. */

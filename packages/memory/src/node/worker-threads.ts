@@ -9,10 +9,9 @@ import { avoidsWebAssembly } from '../core/web-assembly.js';
 import { startIndexer, type IndexPort } from './recall/index-port.js';
 import { JobSignals } from './recall/job-signals.js';
 import type { RecallThreads } from './recall/pooled-recalls.js';
-import type { FileJob, FileWrite, FileWriteHost } from './segments/file-write.js';
-import type { SegmentPlace } from './segments/segment-files.js';
+import type { FileJob, FileWrite } from './segments/file-write.js';
 import type { WriterPort } from './segments/writer-port.js';
-import { suitsThread, WriterThread } from './segments/writer-thread.js';
+import { suitsThread, WriterThread, type WriterThreadHost } from './segments/writer-thread.js';
 
 /** What a thread does. It is also its name. */
 type Role =
@@ -52,9 +51,9 @@ function startIndexThread(events: IndexerEvents): Indexer {
   return startIndexer(events, (port) => startWorker({ name: 'index', ...port }));
 }
 
-function startWriter(place: SegmentPlace, job: FileJob, host: FileWriteHost): FileWrite | undefined {
+function startWriter(job: FileJob, host: WriterThreadHost): FileWrite | undefined {
   if (!suitsThread(job.segment.image)) return undefined;
-  return new WriterThread(place, job, host, (port) => startWorker({ name: 'segment', ...port }));
+  return new WriterThread(job, host, (port) => startWorker({ name: 'segment', ...port }));
 }
 
 function startWorker(role: Role): Worker {

@@ -1,4 +1,5 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
+import { TextMap } from '@engram/kernel/internal/text-map';
 import type { LoggedOperation, MemoryDraft, Operation } from '@engram/memory';
 import {
   correctedVersion,
@@ -45,7 +46,7 @@ export function withImpliedForgets(
 ): readonly LoggedOperation[] {
   if (!entries.some(writesKey)) return entries;
   // The store gets the entries afterwards.
-  const latest = new Map<string, MemoryId>();
+  const latest = new TextMap<string, MemoryId>();
   return entries.flatMap((entry) => {
     const { operation } = entry;
     const version = operation && versionIn(operation);

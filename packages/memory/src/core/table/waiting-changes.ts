@@ -1,4 +1,5 @@
 import type { MemoryId } from '@engram/kernel';
+import { TextMap } from '@engram/kernel/internal/text-map';
 import type { Lifetime } from '../due.js';
 import type { Memory } from '../memory.js';
 import type { Correction } from '../rows/superseded.js';
@@ -18,7 +19,7 @@ const overheadBytes = { change: 256, value: 16 } as const;
 
 /** The changes that wait for the readers of a table, and what they will change. */
 export class WaitingChanges {
-  readonly rows = new Map<MemoryId, Row>();
+  readonly rows = new TextMap<MemoryId, Row>();
   /** The memories that the changes remove, as readers see them. Empty once a change is applied. */
   readonly leaving = new Map<MemoryId, Memory>();
   /** By how many the changes will raise these numbers of the table. */

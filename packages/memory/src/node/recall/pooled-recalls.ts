@@ -7,8 +7,8 @@ import type { RecallThread, RecallThreadEvents, VectorAccess } from '../../core/
 import type { PoolThread } from '../../core/pool/pool-worker.js';
 import { RecallPool, tickMs, type PoolRequest } from '../../core/pool/recall-pool.js';
 import { scratchAreas } from '../../core/vectors/scratch-areas.js';
-import type { FileJob, FileWrite, FileWriteHost } from '../segments/file-write.js';
-import type { SegmentPlace } from '../segments/segment-files.js';
+import type { FileJob, FileWrite } from '../segments/file-write.js';
+import type { WriterThreadHost } from '../segments/writer-thread.js';
 import type { RamKeeper } from './recall-indexes.js';
 import type { Search } from './recall-spaces.js';
 
@@ -25,7 +25,7 @@ export interface RecallThreads {
   /** Without it, the main thread indexes. @internal */
   startIndexer?(events: IndexerEvents): Indexer;
   /** Without it, or if it declines, the main thread writes a segment. @internal */
-  startWriter?(place: SegmentPlace, job: FileJob, host: FileWriteHost): FileWrite | undefined;
+  startWriter?(job: FileJob, host: WriterThreadHost): FileWrite | undefined;
   /** Hears that a thread has died, hung or not started. No write is lost by that. */
   readonly onFailure?: ((error: unknown) => void) | undefined;
 }

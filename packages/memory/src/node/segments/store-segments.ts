@@ -8,7 +8,7 @@ import { deletionFingerprint, policyFingerprint, without, type RecordDigests } f
 import type { SpaceState } from '../spaces/space-state.js';
 import type { SpaceTable } from '../spaces/space-table.js';
 import type { ResolvedStoreOptions } from '../store-options.js';
-import type { FileJob, FileWrite, FileWriteHost } from './file-write.js';
+import { writeFile, type FileJob, type FileWrite, type FileWriteHost } from './file-write.js';
 import { loadSegments } from './load-segments.js';
 import type { SegmentFiles } from './segment-files.js';
 import { SegmentKeeper } from './segment-keeper.js';
@@ -68,7 +68,8 @@ export function openSegments(store: StoreParts): SegmentKeeper | undefined {
 /** An index thread shows that threads work here, and have the RAM. */
 function onThread(store: StoreParts, files: SegmentFiles, job: FileJob, host: FileWriteHost): FileWrite | undefined {
   if (store.indexes.pace.thread?.isReady !== true || files.place === undefined) return undefined;
-  return store.options.recallThreads?.startWriter?.(files.place(), job, host);
+  const writeHere = (): FileWrite => writeFile(files, job, host);
+  return store.options.recallThreads?.startWriter?.(job, { ...host, place: files.place(), writeHere });
 }
 
 function countsOf(state: SpaceState, { digests, generationOf }: StoreParts): SpaceCounts {

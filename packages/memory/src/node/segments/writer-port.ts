@@ -19,7 +19,12 @@ export const signal = {
   rest: 0,
   /** How many pages of expiry times the main thread has posted. */
   pages: 1,
+  /** Becomes 1 when either thread claims the file. */
+  claim: 2,
 } as const;
+
+/** Returns whether the caller is the first, and is to write the file. */
+export const claim = (signals: Int32Array): boolean => Atomics.exchange(signals, signal.claim, 1) === 0;
 
 /** It is posted before the thread starts, and so is an `ImageUpdate` for each batch of arrays. */
 export interface WriterJob extends Omit<FileJob, 'segment'>, Pick<Segment, 'unsettled' | 'embedded'> {
@@ -41,6 +46,7 @@ const receive = (port: MessagePort): unknown => receiveMessageOnPort(port)!.mess
 export function serveSegmentWrite({ port, signals }: WriterPort): void {
   const { place, numbers, batches, unsettled, embedded, ...job } = receive(port) as WriterJob;
   const arrays = Array.from({ length: batches }, () => updated([], receive(port) as ImageUpdate)).flat();
+  if (!claim(signals)) return;
   const say = (message: FromWriter): void => port.postMessage(message);
   const storeRest = (kibibytes: number): void => {
     Atomics.store(signals, signal.rest, kibibytes);

@@ -11,12 +11,18 @@ import { metadataKeys } from '../../core/reserved-names.js';
 import { newKernels } from '../../core/vectors/code-memory.js';
 import { openMemoryStore } from '../memory-store.js';
 import { workerThreads } from '../worker-threads.js';
+import { writeFile } from './file-write.js';
 import { SegmentEncoder } from './segment-codec.js';
 import { segmentFilesIn } from './segment-files.js';
+import { signal } from './writer-port.js';
 import { suitsThread, WriterThread } from './writer-thread.js';
 
 const mebibyte = 2 ** 20;
 const sharedBytes = (length) => new Uint8Array(new SharedArrayBuffer(length));
+
+/** Programs in place of the real thread, which fails in no such way on demand. */
+const hangs = 'setInterval(() => {}, 1_000)';
+const afterClaim = (program) => `require('node:worker_threads').workerData[${signal.claim}] = 1; ${program}`;
 
 /** More arrays than one message takes, and more expiry times than one page. */
 function largeSegment(times = 9_000) {
@@ -31,15 +37,20 @@ function writing({ segment = largeSegment(), hasRoom = true, program = undefined
   const encoder = new SegmentEncoder(segment);
   const wanted = Buffer.concat(Array.from(encoder.chunks(Boolean), (chunk) => Buffer.from(chunk)));
   const free = Promise.withResolvers();
-  const host = { clock: systemClock, canCopy: () => hasRoom, onFree: free.resolve };
-  const given = [segmentFilesIn(directory).place(), { file: 1, segment, isPassing: true }, host];
+  const files = segmentFilesIn(directory);
+  const job = { file: 1, segment, isPassing: true };
+  const writeHere = vi.fn(() => writeFile(files, job, host));
+  const host = { clock: systemClock, canCopy: () => hasRoom, onFree: free.resolve, place: files.place(), writeHere };
+  let signals;
+  const startProgram = (port) =>
+    new Worker(program, { eval: true, execArgv: [], workerData: (signals = port.signals) });
   const write =
-    program === undefined
-      ? workerThreads(1).startWriter(...given)
-      : new WriterThread(...given, () => new Worker(program, { eval: true, execArgv: [] }));
+    program === undefined ? workerThreads(1).startWriter(job, host) : new WriterThread(job, host, startProgram);
   return {
     write,
+    writeHere,
     free: free.promise,
+    claimed: () => expect.poll(() => signals[signal.claim], { timeout: 30_000 }).toBe(1),
     change: () => segment.image.arrays.forEach((array) => array.fill(0xff)),
     async expectWhole() {
       expect(await write.written).toEqual({ fileBytes: encoder.bytes, checksum: encoder.checksum });
@@ -48,16 +59,16 @@ function writing({ segment = largeSegment(), hasRoom = true, program = undefined
   };
 }
 
-/** From the sources, a thread may take longer to start than a copy waits. */
 async function untilBegun(write) {
   for (const before = write.restBytes; write.restBytes === before;) await setImmediate();
 }
 
 test.each([0, 4_096, 9_000])('a thread writes the file of the main thread, with %i expiry times', async (times) => {
-  const { free, change, expectWhole } = writing({ segment: largeSegment(times) });
+  const { free, change, expectWhole, writeHere } = writing({ segment: largeSegment(times) });
   await free;
   change();
   await expectWhole();
+  expect(writeHere).not.toHaveBeenCalled();
 });
 
 test('the table may change as soon as a caller that cannot wait has had it copied', async () => {
@@ -79,14 +90,16 @@ test('a copy in the background frees the table', async () => {
 });
 
 test.each(['copyNow', 'copySoon'])('without RAM, %s gives up the file and frees the table', async (copy) => {
-  const { write, free } = writing({ hasRoom: false });
+  const { write, free, claimed } = writing({ hasRoom: false, program: afterClaim(hangs) });
+  await claimed();
   write[copy]();
   await expect(write.written).rejects.toThrow('there is no RAM for a copy');
   await free;
 });
 
 test.each(['copyNow', 'copySoon'])('%s gives up the file of a thread that hangs', async (copy) => {
-  const { write, free } = writing({ program: 'setInterval(() => {}, 1_000)' });
+  const { write, free, claimed } = writing({ program: afterClaim(hangs) });
+  await claimed();
   write[copy]();
   await expect(write.written).rejects.toThrow('its thread did not answer');
   await free;
@@ -94,11 +107,30 @@ test.each(['copyNow', 'copySoon'])('%s gives up the file of a thread that hangs'
 
 test.each([
   ['process.exit(3)', 'its thread exited with 3'],
-  ['throw new Error("no entry")', 'no entry'],
+  ['throw new Error("broken")', 'broken'],
 ])('a thread that ends by %s frees the table', async (program, reason) => {
-  const { write, free } = writing({ program });
+  const { write, free } = writing({ program: afterClaim(program) });
   await expect(write.written).rejects.toThrow(reason);
   await free;
+});
+
+test('a caller that cannot wait does not wait for the start of the thread', async () => {
+  const { write, change, expectWhole, writeHere } = writing();
+  write.copyNow();
+  change();
+  await expectWhole();
+  expect(writeHere).toHaveBeenCalledOnce();
+});
+
+test.each([
+  ['hangs', hangs],
+  ['fails', 'throw new Error("no entry")'],
+])('the main thread writes the file of a thread that %s at its start', async (_, program) => {
+  const { write, free, change, expectWhole } = writing({ program });
+  write.copySoon();
+  await free;
+  change();
+  await expectWhole();
 });
 
 test('an error of the disk is reported, and frees the table', async () => {

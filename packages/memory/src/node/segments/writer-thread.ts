@@ -6,7 +6,7 @@ import type { TableImage } from '../../core/table/table-image.js';
 import { noRoomForCopy, type FileJob, type FileWrite, type FileWriteHost, type WrittenFile } from './file-write.js';
 import { timesPerPage, type ExpiryTime } from './segment-codec.js';
 import type { SegmentPlace } from './segment-files.js';
-import { signal, type FromWriter, type ToWriter, type WriterJob, type WriterPort } from './writer-port.js';
+import { claim, signal, type FromWriter, type ToWriter, type WriterJob, type WriterPort } from './writer-port.js';
 
 /** The start of a thread takes as much CPU time as writing this much. */
 const bytesMin = 32 * 2 ** 20;
@@ -14,8 +14,8 @@ const bytesMin = 32 * 2 ** 20;
 const unsharedBytesMax = 2 ** 20;
 /** A message compares each of its shared buffers with all before it. */
 const arraysPerMessage = 128;
-/** A copy that stands still for so long is given up, with its file. That includes the start of the thread. */
-const silentMsMax = 2_000;
+/** A copy that stands still for so long is given up. Other nodes take twice as long a silence for a failure. */
+const silentMsMax = 900;
 
 export function suitsThread({ arrays }: TableImage): boolean {
   let unsharedBytes = 0;
@@ -35,27 +35,38 @@ function postJob(port: MessagePort, place: SegmentPlace, { segment, ...job }: Fi
   }
 }
 
-/** Invariant: a file counts only if the table was unchanged until the thread had stopped reading it. */
+export interface WriterThreadHost extends FileWriteHost {
+  readonly place: SegmentPlace;
+  /** Has the main thread write the file. */
+  writeHere(): FileWrite;
+}
+
+/**
+ * The main thread takes over from a thread that has not begun when the table is needed, so nobody waits long for its start.
+ * Invariant: one of them writes the file, and it counts only if the table was unchanged for as long as that one has read it.
+ */
 export class WriterThread implements FileWrite {
   readonly written: Promise<WrittenFile | undefined>;
-  readonly #host: FileWriteHost;
+  readonly #host: WriterThreadHost;
   readonly #channel = new MessageChannel();
-  readonly #signals = new Int32Array(new SharedArrayBuffer(8));
+  readonly #signals = new Int32Array(new SharedArrayBuffer(12));
   readonly #expiryTimes: Iterator<ExpiryTime>;
   /** The first outcome holds. */
   readonly #outcome = Promise.withResolvers<WrittenFile | undefined>();
+  #here: FileWrite | undefined;
+  /** Whether nothing that the thread does counts any more. */
   #isOver = false;
 
-  constructor(place: SegmentPlace, job: FileJob, host: FileWriteHost, startWorker: (port: WriterPort) => Worker) {
+  constructor(job: FileJob, host: WriterThreadHost, startWorker: (port: WriterPort) => Worker) {
     const { image, expiryTimes } = job.segment;
     const { port1: port, port2 } = this.#channel;
     this.#host = host;
     this.#expiryTimes = expiryTimes[Symbol.iterator]();
     this.#signals[signal.rest] = Math.ceil(bytesOf(image.arrays) / 1_024);
-    postJob(port, place, job);
+    postJob(port, host.place, job);
     const worker = startWorker({ port: port2, signals: this.#signals });
-    worker.on('error', (error: Error) => this.#fail(error));
-    worker.on('exit', (code) => this.#fail(new Error(`its thread exited with ${code}`)));
+    worker.on('error', (error: Error) => this.#lose(error));
+    worker.on('exit', (code) => this.#lose(new Error(`its thread exited with ${code}`)));
     port.on('message', (message: FromWriter) => this.#hear(message));
     this.written = this.#outcome.promise.finally(async () => {
       port.close();
@@ -65,48 +76,65 @@ export class WriterThread implements FileWrite {
   }
 
   get restBytes(): number {
-    return this.#isOver ? 0 : 1_024 * this.#rest;
+    return this.#here?.restBytes ?? 1_024 * this.#rest;
   }
 
   copySoon(): void {
-    if (this.#askForCopy()) void this.#watchCopy();
+    if (this.#here) return this.#here.copySoon();
+    this.#askForCopy();
+    void this.#watchCopy();
   }
 
   copyNow(): void {
-    if (!this.#askForCopy()) return;
-    for (let rest = this.#rest; rest > 0; rest = this.#rest)
-      if (Atomics.wait(this.#signals, signal.rest, rest, silentMsMax) === 'timed-out') return this.#fail(noAnswer());
-  }
-
-  cancel(): void {
-    this.#end(undefined);
-  }
-
-  get #rest(): number {
-    return Atomics.load(this.#signals, signal.rest);
-  }
-
-  /** Returns whether the table is still needed. */
-  #askForCopy(): boolean {
-    const { restBytes } = this;
-    if (restBytes === 0) return false;
-    if (this.#host.canCopy(restBytes)) this.#say('copy');
-    else this.#fail(noRoomForCopy());
-    return !this.#isOver;
-  }
-
-  async #watchCopy(): Promise<void> {
-    for (let rest = this.#rest; rest > 0 && !this.#isOver; rest = this.#rest) {
-      await Atomics.waitAsync(this.#signals, signal.rest, rest, silentMsMax).value;
-      if (this.#rest === rest) this.#fail(noAnswer());
+    this.#takeOver();
+    if (this.#here) return this.#here.copyNow();
+    this.#askForCopy();
+    for (let rest = this.#rest; rest > 0; rest = this.#rest) {
+      Atomics.wait(this.#signals, signal.rest, rest, silentMsMax);
+      if (this.#rest === rest) this.#lose(noAnswer());
     }
   }
 
+  cancel(): void {
+    this.#here?.cancel();
+    this.#end(undefined);
+  }
+
+  /** The KiB of the table that the thread needs. */
+  get #rest(): number {
+    return this.#isOver ? 0 : Atomics.load(this.#signals, signal.rest);
+  }
+
+  #askForCopy(): void {
+    if (this.#rest === 0) return;
+    if (this.#host.canCopy(this.restBytes)) this.#say('copy');
+    else this.#end(Promise.reject(noRoomForCopy()));
+  }
+
+  async #watchCopy(): Promise<void> {
+    for (let rest = this.#rest; rest > 0; rest = this.#rest) {
+      await Atomics.waitAsync(this.#signals, signal.rest, rest, silentMsMax).value;
+      if (this.#rest === rest) this.#lose(noAnswer());
+    }
+    this.#here?.copySoon();
+  }
+
+  #takeOver(): void {
+    if (this.#isOver || !claim(this.#signals)) return;
+    this.#end(Promise.try(() => (this.#here = this.#host.writeHere()).written));
+  }
+
+  /** The thread has died, or hangs. */
+  #lose(error: Error): void {
+    this.#takeOver();
+    if (!this.#isOver) this.#end(Promise.reject(error));
+  }
+
   #hear(message: FromWriter): void {
+    if (this.#isOver) return;
     if (message === 'free') this.#host.onFree();
     else if (message === 'next page') this.#sendPage();
-    else if ('written' in message) this.#end(message.written);
-    else this.#fail(new Error(message.problem));
+    else this.#end('written' in message ? message.written : Promise.reject(new Error(message.problem)));
   }
 
   #sendPage(): void {
@@ -125,14 +153,9 @@ export class WriterThread implements FileWrite {
     this.#channel.port1.postMessage(message);
   }
 
-  #end(written: WrittenFile | undefined): void {
+  #end(outcome: WrittenFile | undefined | FileWrite['written']): void {
     this.#isOver = true;
-    this.#outcome.resolve(written);
-  }
-
-  #fail(error: Error): void {
-    this.#isOver = true;
-    this.#outcome.reject(error);
+    this.#outcome.resolve(outcome);
   }
 }
 
