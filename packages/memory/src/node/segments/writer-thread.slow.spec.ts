@@ -80,6 +80,17 @@ test('the table may change as soon as a caller that cannot wait has had it copie
   await expectWhole();
 });
 
+test('a pause of the whole process is not taken for a thread that hangs', async () => {
+  const { write, change, expectWhole } = writing();
+  await untilBegun(write);
+  // A mock of what a wait returns after a pause, in which the thread has not run either.
+  const wait = vi.spyOn(Atomics, 'wait').mockReturnValueOnce('timed-out');
+  onTestFinished(() => wait.mockRestore());
+  write.copyNow();
+  change();
+  await expectWhole();
+});
+
 test('a copy in the background frees the table', async () => {
   const { write, free, change, expectWhole } = writing();
   await untilBegun(write);

@@ -14,8 +14,10 @@ const bytesMin = 32 * 2 ** 20;
 const unsharedBytesMax = 2 ** 20;
 /** A message compares each of its shared buffers with all before it. */
 const arraysPerMessage = 128;
-/** A copy that stands still for so long is given up. Other nodes take twice as long a silence for a failure. */
-const silentMsMax = 900;
+/** A silence is counted in short waits, so that a pause of the whole process counts as one. */
+const waitMs = 100;
+/** After so many, a copy is given up. Other nodes take twice as long a silence for a failure. */
+const silentWaitsMax = 9;
 
 export function suitsThread({ arrays }: TableImage): boolean {
   let unsharedBytes = 0;
@@ -89,10 +91,7 @@ export class WriterThread implements FileWrite {
     this.#takeOver();
     if (this.#here) return this.#here.copyNow();
     this.#askForCopy();
-    for (let rest = this.#rest; rest > 0; rest = this.#rest) {
-      Atomics.wait(this.#signals, signal.rest, rest, silentMsMax);
-      if (this.#rest === rest) this.#lose(noAnswer());
-    }
+    for (const rest of this.#untilCopied()) Atomics.wait(this.#signals, signal.rest, rest, waitMs);
   }
 
   cancel(): void {
@@ -112,11 +111,18 @@ export class WriterThread implements FileWrite {
   }
 
   async #watchCopy(): Promise<void> {
-    for (let rest = this.#rest; rest > 0; rest = this.#rest) {
-      await Atomics.waitAsync(this.#signals, signal.rest, rest, silentMsMax).value;
-      if (this.#rest === rest) this.#lose(noAnswer());
-    }
+    for (const rest of this.#untilCopied()) await Atomics.waitAsync(this.#signals, signal.rest, rest, waitMs).value;
     this.#here?.copySoon();
+  }
+
+  /** @yields each `#rest` whose change the caller is to wait for */
+  *#untilCopied(): Iterable<number> {
+    let silentWaits = 0;
+    for (let rest = this.#rest; rest > 0; rest = this.#rest) {
+      yield rest;
+      silentWaits = this.#rest === rest ? silentWaits + 1 : 0;
+      if (silentWaits === silentWaitsMax) this.#lose(new Error('its thread did not answer'));
+    }
   }
 
   #takeOver(): void {
@@ -158,5 +164,3 @@ export class WriterThread implements FileWrite {
     this.#outcome.resolve(outcome);
   }
 }
-
-const noAnswer = (): Error => new Error('its thread did not answer');
