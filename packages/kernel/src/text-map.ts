@@ -39,7 +39,10 @@ export class TextMap<Key extends string, Value> {
   set(key: Key, value: Value): void {
     const hash = this.#hashOf(key);
     const known = this.#find(key, hash);
-    if (known !== undefined) return void (known.value = value);
+    if (known !== undefined) {
+      known.value = value;
+      return;
+    }
     const isTwin = this.#entries.has(hash);
     if (isTwin) this.#countTwins(hash, 1);
     this.#entries.set(isTwin ? key : hash, { key, value });

@@ -63,7 +63,10 @@ export class Overlay {
 
   put(space: SpaceId, id: MemoryId, record: PendingRecord): void {
     let records = this.memories.get(space);
-    if (records === undefined) this.memories.set(space, (records = new TextMap()));
+    if (records === undefined) {
+      records = new TextMap();
+      this.memories.set(space, records);
+    }
     const earlier = records.get(id);
     if (earlier !== undefined && this.unwritten.delete(earlier)) this.unwritten.add(record);
     this.bytes += bytesOf(record) - bytesOf(earlier);

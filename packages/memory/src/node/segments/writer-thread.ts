@@ -127,7 +127,11 @@ export class WriterThread implements FileWrite {
 
   #takeOver(): void {
     if (this.#isOver || !claim(this.#signals)) return;
-    this.#end(Promise.try(() => (this.#here = this.#host.writeHere()).written));
+    const written = Promise.try(() => {
+      this.#here = this.#host.writeHere();
+      return this.#here.written;
+    });
+    this.#end(written);
   }
 
   /** The thread has died, or hangs. */
