@@ -65,7 +65,8 @@ test('keys fill several pages, and those that find no RAM there are kept all the
     throw new RangeError('Array buffer allocation failed');
   });
   for (const id of ids) put(keys, id);
-  expect(set.mock.calls.length).toBeGreaterThan(ids.length - 5);
+  // One call has failed, and the last three keys are not packed yet.
+  expect(set).toHaveBeenCalledTimes(ids.length - 2);
   set.mockRestore();
 
   expect(ids.map((id) => keys.shown(id))).toEqual(ids);
