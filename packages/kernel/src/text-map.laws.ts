@@ -9,11 +9,18 @@ test.each([
   ['its own hash', undefined],
   ['a hash that most keys share', (text) => text.length % 2],
 ])('with %s, it responds like a Map, and keeps its order', async (_, hashOf) => {
-  const call = fc.tuple(fc.constantFrom('set', 'delete', 'get', 'has'), fc.constantFrom(...keys));
+  const name = fc.oneof(
+    { arbitrary: fc.constantFrom('set', 'delete', 'get', 'has'), weight: 50 },
+    fc.constant('clear'),
+  );
+  const call = fc.tuple(name, fc.constantFrom(...keys));
   const run = (map, calls) =>
     calls.map(([name, key], at) => {
       const result = map[name](key, at % 5 === 0 ? undefined : at);
-      return JSON.stringify([name !== 'set' && result, map.size, [...map], [...map.keys()], [...map.values()]]);
+      const visited = [];
+      map.forEach((value, each, whole) => visited.push([each, value, whole === map]));
+      const contents = [[...map], [...map.entries()], [...map.keys()], [...map.values()], visited];
+      return JSON.stringify([result === map ? 'the map' : result, map.size, contents]);
     });
   const property = fc.property(fc.array(call, { minLength: 200 }), (calls) => {
     expect(run(new TextMap(hashOf), calls)).toEqual(run(new Map(), calls));

@@ -7,7 +7,7 @@ interface Entry<Key, Value> {
 }
 
 /**
- * A map for texts that are new in each request, such as ids. It keeps the order of their arrival.
+ * Stands in for a Map of texts that are new in each request, such as ids. It keeps the order of their arrival.
  *
  * Node.js 26 internalizes each string that a Map or a Set is asked about. It stays in the old generation and in V8's table of strings
  * until a full collection, which walks that table twice while all requests wait. So this map is asked about hashes instead.
@@ -36,16 +36,17 @@ export class TextMap<Key extends string, Value> {
     return this.size > 0 ? this.#find(key, this.#hashOf(key))?.value : undefined;
   }
 
-  set(key: Key, value: Value): void {
+  set(key: Key, value: Value): this {
     const hash = this.#hashOf(key);
     const known = this.#find(key, hash);
     if (known !== undefined) {
       known.value = value;
-      return;
+      return this;
     }
     const isTwin = this.#entries.has(hash);
     if (isTwin) this.#countTwins(hash, 1);
     this.#entries.set(isTwin ? key : hash, { key, value });
+    return this;
   }
 
   delete(key: Key): boolean {
@@ -57,8 +58,22 @@ export class TextMap<Key extends string, Value> {
     return this.#entries.delete(isTwin ? key : hash);
   }
 
+  clear(): void {
+    this.#entries.clear();
+    this.#twins = undefined;
+  }
+
+  /** @param visit Must not change the map. */
+  forEach(visit: (value: Value, key: Key, map: this) => void, thisArg?: unknown): void {
+    for (const [key, value] of this) visit.call(thisArg, value, key, this);
+  }
+
+  [Symbol.iterator](): IterableIterator<[Key, Value]> {
+    return this.entries();
+  }
+
   /** @yields until the next change */
-  *[Symbol.iterator](): IterableIterator<[Key, Value]> {
+  *entries(): IterableIterator<[Key, Value]> {
     for (const { key, value } of this.#entries.view.values()) yield [key, value];
   }
 
@@ -86,7 +101,7 @@ export class TextMap<Key extends string, Value> {
   }
 }
 
-export type ReadonlyTextMap<Key extends string, Value> = Omit<TextMap<Key, Value>, 'set' | 'delete'>;
+export type ReadonlyTextMap<Key extends string, Value> = Omit<TextMap<Key, Value>, 'set' | 'delete' | 'clear'>;
 
 /** V8 has no secret for the hash of a number, so a client could otherwise fill one bucket. */
 // oxlint-disable-next-line core/no-restricted-properties -- Only the time of a look-up depends on it.
