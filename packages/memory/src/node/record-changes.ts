@@ -15,7 +15,6 @@ import { KeyVersions } from './keyed/key-versions.js';
 import type { RecordSummary } from './keyed/packed-versions.js';
 import { versionOfReceipt } from './keyed/receipts.js';
 import { isVersion } from './keyed/version-ids.js';
-import type { BackgroundIndexing } from './recall/background-indexing.js';
 import type { StoreIndexes } from './recall/recall-indexes.js';
 import type { StorePatterns } from './recall/space-patterns.js';
 import { wasOnce, type DamagedMemories } from './records/damaged-memories.js';
@@ -38,7 +37,6 @@ export interface RecordChangesParts {
   readonly digests: RecordDigests;
   readonly recounts: DigestRecounts;
   readonly indexes: StoreIndexes;
-  readonly indexing: BackgroundIndexing;
   readonly patterns: StorePatterns;
   readonly expiryTimes: ExpiryTimes;
   readonly lifetimes: Map<SpaceId, number>;
@@ -112,7 +110,6 @@ export class RecordChanges {
     const record = { kind: 'memory', bytes } as const;
     this.#parts.committer.overlay.put(space, id, record);
     if (isNewVersion) this.#parts.committer.overlay.unwritten.add(record);
-    if (state.index.table !== undefined) this.#parts.indexing.add(state);
     this.#parts.patterns.added(memory);
     this.#parts.expiryTimes.added(memory);
     this.#parts.indexes.added(bytes.byteLength);
@@ -172,7 +169,6 @@ export class RecordChanges {
     this.#parts.patterns.spaceRemoved(space);
     for (const page of this.#parts.intactPagesOf(space))
       for (const memory of page) if (memory.embedding?.length === dimension) state.indexAgain(memory);
-    if (state.index.table !== undefined) this.#parts.indexing.add(state);
   }
 
   /** The text of a forgotten memory has arrived again. The store does not take it, but the log has it. */

@@ -4,8 +4,6 @@ import type { MemoryTable } from '../table/memory-table.js';
 export interface TextReader {
   /** Indexes these texts. */
   readTexts(): void;
-  /** Leaves them to the index thread, if that is at work on earlier ones. Returns whether it has. @internal */
-  lendTexts?(): boolean;
 }
 
 /** An index whose texts can be read in steps. @internal */
@@ -32,6 +30,8 @@ export interface ReadingPace {
   released(table: MemoryTable): void;
   /** Runs a step after the requests that have arrived. */
   nextTurn(step: () => void): void;
+  /** Runs a step later, unless the store is closed by then. One waits at a time, so it does nothing while another does. */
+  later(ms: number, step: () => void): void;
   /** A backlog has become shorter. */
   progressed(): void;
 }
@@ -48,10 +48,14 @@ const [stepMin, stepWanted, stepMax] = [16_384, 76_800, 131_072];
 export const weightAtOnce = 2 * stepMax;
 /** Many spaces take smaller steps, which add up to this. */
 const stepsTogether = 4 * 2 ** 20;
+/** Between two turns in the background. Once the writes have stopped, waiting would only leave the work to the next recalls. */
+const pausesMs = { underLoad: 50, atRest: 1 } as const;
+/** All spaces have had their turn after about so many. */
+const pausesPerRound = 40;
 
 /**
- * The spaces with texts that are not indexed yet. Spaces that share this object take turns: if there are too many, the
- * one that has waited longest reads its texts.
+ * The spaces with texts that are not indexed yet. Spaces that share this object take turns: the one that has waited longest reads
+ * its texts if there are too many, and in a store also between requests. Otherwise all replicas would index during the same write.
  *
  * Texts of one space are indexed together, because their words and postings are then still in the caches of the
  * processor. That takes a third of the time of texts that arrive for many spaces in turn. So spaces that are written at
@@ -63,26 +67,21 @@ export class UnreadTexts {
   /** In the order in which they began to wait, with the size of their texts. */
   readonly #readers = new Map<TextReader, number>();
   #addedSinceStep = 0;
+  #hasNewText = false;
 
-  /** A space has its first text to read. */
+  /** A space has got a text, and joins those that wait. */
   begun(reader: TextReader): void {
-    this.#readers.set(reader, this.#readers.get(reader) ?? 0);
-    const [longest] = this.#readers.keys();
-    if (this.#readers.size <= readersMax) return;
-    try {
-      if (longest!.lendTexts?.() !== true) longest!.readTexts();
-    } catch (error) {
-      // One that no longer waits was dropped by its owner, and its failure does not concern this space.
-      if (this.#readers.has(longest!)) throw error;
-    }
+    if (!this.#readers.has(reader)) this.#readers.set(reader, 0);
+    this.#hasNewText = true;
+    this.pace?.later(pausesMs.underLoad, this.#readInBackground);
+    if (this.#readers.size > readersMax) this.#readLongestWaiting(1);
   }
 
-  /** A space has got a text. Returns whether it is to read its texts now. @internal */
+  /** As `begun`. Returns whether the space is to read its texts now. @internal */
   added(reader: TextReader, characters: number): boolean {
-    const before = this.#readers.get(reader);
-    if (before === undefined) this.begun(reader);
+    this.begun(reader);
     const size = Math.max(characters, textMin);
-    const own = (before ?? 0) + size;
+    const own = (this.#readers.get(reader) ?? 0) + size;
     this.#readers.set(reader, own);
     this.#addedSinceStep += size;
     const isDue = own >= stepMax || (own >= stepMin && (size > shortTextMax || this.#hasTurn(own)));
@@ -99,5 +98,19 @@ export class UnreadTexts {
   /** A space has read all of its texts. */
   done(reader: TextReader): void {
     this.#readers.delete(reader);
+  }
+
+  readonly #readInBackground = (): void => {
+    const pauseMs = this.#hasNewText ? pausesMs.underLoad : pausesMs.atRest;
+    this.#hasNewText = false;
+    this.#readLongestWaiting(Math.max(1, Math.round(this.#readers.size / pausesPerRound)));
+    if (this.#readers.size > 0) this.pace?.later(pauseMs, this.#readInBackground);
+  };
+
+  #readLongestWaiting(count: number): void {
+    for (const reader of this.#readers.keys().take(count)) {
+      this.#readers.delete(reader);
+      reader.readTexts();
+    }
   }
 }

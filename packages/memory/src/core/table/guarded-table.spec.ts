@@ -15,10 +15,9 @@ const newer = memoryWith('newer', 'tea', { metadata: { 'engram.supersedes': 'pla
 const nothing = () => undefined;
 /** A mock that leaves all texts to their reader. */
 const idlePace = Object.fromEntries(
-  ['read', 'isBehind', 'done', 'lend', 'gathers', 'isLent', 'takeBack', 'released', 'progressed'].map((name) => [
-    name,
-    nothing,
-  ]),
+  ['read', 'isBehind', 'done', 'lend', 'gathers', 'isLent', 'takeBack', 'released', 'later', 'progressed'].map(
+    (name) => [name, nothing],
+  ),
 );
 
 /** `turn` runs what was left for the next turn of the event loop. */

@@ -40,7 +40,7 @@ export interface TableOwner {
  * turns, or for the index thread. Whatever depends on texts is only complete after `readTexts`, and may not be read while the table
  * `isLent`, except after `pauseTexts`.
  */
-export class MemoryTable implements TextReader {
+export class MemoryTable {
   readonly timeline = new Timeline((a, b) => this.compareTimes(a, b));
   readonly lifetimes = new Lifetimes();
   readonly vectors: Vectors = new Vectors((ordinal) => this.id(ordinal));
@@ -62,6 +62,7 @@ export class MemoryTable implements TextReader {
   /** 1 for a memory that `getsTermList`. */
   #hasTermList = new Uint8Array(rowsAtFirst);
   readonly #unreadTexts: UnreadTexts;
+  readonly #inLine: TextReader = { readTexts: () => this.#readUnasked() };
   #hasLostTexts = false;
 
   /**
@@ -327,14 +328,8 @@ export class MemoryTable implements TextReader {
   readTextsInTurns(): void {
     const { pace } = this;
     if (pace === undefined || this.texts.weight === 0 || this.#hasLostTexts) return this.readTexts();
-    this.#unreadTexts.done(this);
+    this.#unreadTexts.done(this.#inLine);
     if (!pace.lend(this)) pace.read(this);
-  }
-
-  lendTexts(): boolean {
-    const { isLent } = this;
-    if (isLent) this.readTextsInTurns();
-    return isLent;
   }
 
   /** Lets the text index be read, as far as it has come, until the table changes or the turn ends. The owner may lose it meanwhile. */
@@ -358,18 +353,29 @@ export class MemoryTable implements TextReader {
 
   /** Must be called before it is dropped. */
   release(): void {
-    this.#unreadTexts.done(this);
+    this.#unreadTexts.done(this.#inLine);
     this.pace?.released(this);
   }
 
   #readWhenDue(characters: number): void {
     const { pace } = this;
-    if (pace?.gathers(this) === true) return;
-    if (pace?.isBehind(this) === true || this.#unreadTexts.added(this, characters)) this.readTextsInTurns();
+    if (pace?.gathers(this) === true) this.#unreadTexts.begun(this.#inLine);
+    else if (pace?.isBehind(this) === true || this.#unreadTexts.added(this.#inLine, characters))
+      this.readTextsInTurns();
+  }
+
+  /** For a timer, or a write to another space. A lack of RAM does not concern those. */
+  #readUnasked(): void {
+    try {
+      this.readTextsInTurns();
+    } catch (error) {
+      if (this.owner === undefined || !(error instanceof RangeError)) throw error;
+      this.owner.dropIndex();
+    }
   }
 
   #noteRead(): void {
-    this.#unreadTexts.done(this);
+    this.#unreadTexts.done(this.#inLine);
     this.pace?.done(this);
   }
 

@@ -1,18 +1,23 @@
 import { ManualClock } from '@engram/kernel';
-import { expect, test } from 'vitest';
-import { BackgroundIndexing } from './background-indexing.js';
+import { expect, test, vi } from 'vitest';
+import { memoryWith } from '../../../test/memory-fixtures.js';
+import { UnreadTexts } from '../../core/backlog/unread-texts.js';
+import { GuardedTable } from '../../core/table/guarded-table.js';
+import { MemoryTable } from '../../core/table/memory-table.js';
+import { IndexingPace } from './indexing-pace.js';
 
 function begin(count) {
   const clock = new ManualClock();
-  const indexing = new BackgroundIndexing(clock);
+  const unread = new UnreadTexts();
+  unread.pace = new IndexingPace(clock);
   const read = [];
   const spaces = Array.from({ length: count }, (_, at) => ({ readTexts: () => read.push(at) }));
-  return { clock, indexing, read, spaces };
+  return { clock, unread, read, spaces };
 }
 
 test('spaces that get texts at the same time index them a few at a time, the longest waiting first', () => {
-  const { clock, indexing, read, spaces } = begin(80);
-  for (const space of [...spaces, ...spaces]) indexing.add(space);
+  const { clock, unread, read, spaces } = begin(80);
+  for (const space of [...spaces, ...spaces]) unread.begun(space);
   expect(read).toEqual([]);
   clock.advance(50);
   expect(read).toEqual([0, 1]);
@@ -21,29 +26,81 @@ test('spaces that get texts at the same time index them a few at a time, the lon
 });
 
 test('under steady writes, each space has its turn about every two seconds', () => {
-  const { clock, indexing, read, spaces } = begin(400);
+  const { clock, unread, read, spaces } = begin(400);
   for (let step = 0; step < 80; step++) {
-    for (const space of spaces) indexing.add(space);
+    for (const space of spaces) unread.begun(space);
     clock.advance(50);
   }
   expect(read).toEqual([...spaces.keys(), ...spaces.keys()]);
 });
 
 test('it begins again after a rest, and ends when it is closed', () => {
-  const { clock, indexing, read, spaces } = begin(2);
+  const { clock, unread, read, spaces } = begin(2);
   for (const space of spaces) {
-    indexing.add(space);
+    unread.begun(space);
     clock.advance(1_000);
   }
-  indexing.add(spaces[0]);
-  indexing.close();
+  unread.begun(spaces[0]);
+  unread.pace.close();
   clock.advance(1_000);
   expect(read).toEqual([0, 1]);
 });
 
 test('once the writes have stopped, all spaces index their texts without long pauses', () => {
-  const { clock, indexing, read, spaces } = begin(48);
-  for (const space of spaces) indexing.add(space);
+  const { clock, unread, read, spaces } = begin(48);
+  for (const space of spaces) unread.begun(space);
   clock.advance(150);
   expect(read).toHaveLength(48);
+});
+
+test('a space that has read its texts by itself takes no turn', () => {
+  const { clock, unread, read, spaces } = begin(2);
+  for (const space of spaces) unread.begun(space);
+  unread.done(spaces[0]);
+  clock.advance(1_000);
+  expect(read).toEqual([1]);
+});
+
+test('a text that has waited for a long reader is indexed without a recall', () => {
+  const { clock, unread } = begin(0);
+  const [table, reader] = [new GuardedTable(new MemoryTable(unread)), { revoke: expect.unreachable }];
+  table.enter(reader);
+  table.add(memoryWith('m', 'lighthouse'));
+  clock.advance(10_000);
+  table.leave(reader);
+  expect(table.asApplied.vocabulary.size).toBe(0);
+  clock.advance(1_000);
+  expect(table.asApplied.vocabulary.size).toBe(1);
+});
+
+/** The failure is mocked, because a real allocation cannot be made to fail in one table. */
+function failingFirst(error, count) {
+  const { clock, unread } = begin(0);
+  const dropped = [];
+  const tables = Array.from({ length: count }, () => new MemoryTable(unread));
+  tables.forEach((table, at) => (table.owner = { dropIndex: () => dropped.push(at) }));
+  vi.spyOn(tables[0].textIndex, 'step').mockImplementation(() => {
+    throw error;
+  });
+  function write() {
+    for (const table of tables) table.add(memoryWith('m', 'lighthouse'));
+    clock.advance(10_000);
+  }
+  return { tables, dropped, write };
+}
+
+test.each([
+  ['between requests', 3],
+  ['during a write to another space', 1_025],
+])('a lack of RAM %s costs only the index that has it', (_when, count) => {
+  const { tables, dropped, write } = failingFirst(new RangeError('Array buffer allocation failed'), count);
+  write();
+  expect(dropped).toEqual([0]);
+  expect(tables.filter(({ vocabulary }) => vocabulary.size === 1)).toHaveLength(count - 1);
+});
+
+test('any other failure is not taken for a lack of RAM', () => {
+  const { dropped, write } = failingFirst(new TypeError('a fault'), 3);
+  expect(write).toThrow('a fault');
+  expect(dropped).toEqual([]);
 });

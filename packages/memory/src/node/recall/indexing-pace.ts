@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers';
-import { plusMs, type Clock } from '@engram/kernel';
-import { isOutOfMemory } from '@engram/kernel/internal/node';
+import { after, plusMs, type Clock } from '@engram/kernel';
+import { backgroundClock, isOutOfMemory } from '@engram/kernel/internal/node';
 import { backlogBytesMax } from '../../core/backlog/backlog-limit.js';
 import type { IndexThread } from '../../core/backlog/index-thread.js';
 import { textWeights } from '../../core/backlog/text-changes.js';
@@ -51,6 +51,7 @@ export class IndexingPace implements ReadingPace {
   #weight = 0;
   #spentMs = 0;
   #forcedSteps = 0;
+  #cancelLater: (() => void) | undefined;
   #isScheduled = false;
   #isClosed = false;
 
@@ -121,6 +122,14 @@ export class IndexingPace implements ReadingPace {
     else realImmediate(step);
   }
 
+  later(ms: number, step: () => void): void {
+    if (this.#isClosed) return;
+    this.#cancelLater ??= after(this.#clock ?? backgroundClock, ms, () => {
+      this.#cancelLater = undefined;
+      step();
+    });
+  }
+
   progressed(): void {
     for (const waiter of this.#waiters) if (waiter.isOver() && this.#waiters.delete(waiter)) waiter.resolve();
     this.onProgress?.();
@@ -151,6 +160,7 @@ export class IndexingPace implements ReadingPace {
 
   close(): void {
     this.#isClosed = true;
+    this.#cancelLater?.();
     this.thread?.end();
     this.thread = undefined;
     for (const reader of this.#behind.keys()) this.done(reader);

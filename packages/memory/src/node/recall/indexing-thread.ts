@@ -1,12 +1,12 @@
-import { every, type Clock } from '@engram/kernel';
+import type { Clock } from '@engram/kernel';
 import { backgroundClock } from '@engram/kernel/internal/node';
 import type { Indexer, IndexerEvents } from '../../core/backlog/index-jobs.js';
 import { IndexThread } from '../../core/backlog/index-thread.js';
 import { textWeights } from '../../core/backlog/text-changes.js';
 import { areAllocationsLimited } from '../../core/growable.js';
-import { tickMs } from '../../core/pool/recall-pool.js';
 import type { IndexingPace } from './indexing-pace.js';
 import type { RecallThreads } from './pooled-recalls.js';
+import { ThreadDriver } from './thread-driver.js';
 
 /** Fewer texts at a time take the main thread less than half a millisecond, which is not worth the RAM of a thread. */
 const startWeight = 32 * textWeights.min;
@@ -14,65 +14,42 @@ const startWeight = 32 * textWeights.min;
 /** Runs an `IndexThread` for the pace of a store: gives it time and a thread. */
 export class IndexingThread {
   readonly #threads: RecallThreads;
-  readonly #clock: Clock;
   readonly #thread: IndexThread;
-  readonly #ending = new Set<Promise<void>>();
-  #stopTicks: (() => void) | undefined;
-  #isWaking = false;
+  readonly #driver: ThreadDriver;
 
   /** @param hasRoom Whether the RAM allows a thread now. */
   constructor(threads: RecallThreads, pace: IndexingPace, hasRoom: () => boolean, clock: Clock = backgroundClock) {
     this.#threads = threads;
-    this.#clock = clock;
     this.#thread = new IndexThread({
       memoriesMin: threads.startIndexer ? threads.memoriesMin : Infinity,
       startWeight: threads.sharesWork ? startWeight : 0,
       start: (events) => this.#start(events),
       // Only the main thread can check an allocation against an rlimit.
       hasRoom: () => hasRoom() && !areAllocationsLimited(),
-      wake: () => this.#wake(),
+      wake: () => this.#driver.wake(),
       progressed: () => pace.progressed(),
       handBack: (table) => pace.readLater(table),
       onFailure: (error) => threads.onFailure?.(error),
     });
+    this.#driver = new ThreadDriver(clock, this.#thread);
     pace.thread = this.#thread;
   }
 
   /** Resolves when the thread has freed what it kept. Another is started when it is needed. */
   async end(): Promise<void> {
     this.#thread.end();
-    await Promise.all(this.#ending);
+    await this.#driver.ended();
   }
 
   /** The pace must be closed first. */
   async close(): Promise<void> {
-    this.#stopTicks?.();
+    this.#driver.stopTicks();
     await this.end();
   }
 
   #start(events: IndexerEvents): Indexer {
-    this.#stopTicks ??= every(this.#clock, tickMs, () => this.#tick());
+    this.#driver.startTicks();
     const indexer = this.#threads.startIndexer!(events);
-    const end = (): void => {
-      const ending: Promise<void> = Promise.resolve(indexer.end()).then(() => void this.#ending.delete(ending));
-      this.#ending.add(ending);
-    };
-    return { ...indexer, end };
-  }
-
-  #wake(): void {
-    if (this.#isWaking) return;
-    this.#isWaking = true;
-    this.#clock.soon(() => {
-      this.#isWaking = false;
-      this.#thread.advance();
-    });
-  }
-
-  #tick(): void {
-    this.#thread.tick();
-    if (this.#thread.needsTicks) return;
-    this.#stopTicks?.();
-    this.#stopTicks = undefined;
+    return { ...indexer, end: () => this.#driver.end(indexer) };
   }
 }

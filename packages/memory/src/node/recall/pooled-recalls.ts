@@ -1,16 +1,17 @@
-import { EngramError, every, nowMs, type Clock } from '@engram/kernel';
+import { EngramError, nowMs, type Clock } from '@engram/kernel';
 import { backgroundClock } from '@engram/kernel/internal/node';
 import type { Indexer, IndexerEvents } from '../../core/backlog/index-jobs.js';
 import type { GuardedTable } from '../../core/table/guarded-table.js';
 import type { RecallOptions, RecallResult } from '../../core/cue.js';
 import type { RecallThread, RecallThreadEvents, VectorAccess } from '../../core/pool/messages.js';
 import type { PoolThread } from '../../core/pool/pool-worker.js';
-import { RecallPool, tickMs, type PoolRequest } from '../../core/pool/recall-pool.js';
+import { RecallPool, type PoolRequest } from '../../core/pool/recall-pool.js';
 import { scratchAreas } from '../../core/vectors/scratch-areas.js';
 import type { FileJob, FileWrite } from '../segments/file-write.js';
 import type { WriterThreadHost } from '../segments/writer-thread.js';
 import type { RamKeeper } from './recall-indexes.js';
 import type { Search } from './recall-spaces.js';
+import { ThreadDriver } from './thread-driver.js';
 
 /** Threads that index large spaces and answer their recalls. `workerThreads` makes real ones. */
 export interface RecallThreads {
@@ -55,13 +56,11 @@ export class PooledRecalls {
   readonly #pool: RecallPool;
   /** Whether the RAM allows a thread now. */
   readonly hasThreads: () => boolean;
-  readonly #ending = new Set<Promise<void>>();
+  readonly #driver: ThreadDriver;
   readonly #file: string | undefined;
   readonly #freeScratchAreas = Array.from({ length: scratchAreas - 1 }, (_, at) => at + 1);
   /** How many callers keep the threads from opening the file. */
   #fileClosers = 0;
-  #stopTicks: (() => void) | undefined;
-  #isWaking = false;
   #hasRecalledInTurn = false;
   /** The recall before this one. The first has none, so the replay of a start is not taken for writes. */
   #latest = { position: Infinity, atMs: 0 };
@@ -92,9 +91,10 @@ export class PooledRecalls {
       sharesVectors: (table) => this.#sharesVectors(table),
       hasRoom,
       hasTime: () => this.#hasTime,
-      wake: () => this.#wake(),
+      wake: () => this.#driver.wake(),
       onFailure: (error) => threads.onFailure?.(error),
     });
+    this.#driver = new ThreadDriver(clock, this.#pool);
   }
 
   /**
@@ -128,7 +128,7 @@ export class PooledRecalls {
         { table, task: { kind: 'recall', space, cue: sent, options }, inTime, readTexts, resolve, reject },
         staysHere,
       );
-      this.#stopTicks ??= every(this.#clock, tickMs, () => this.#tick());
+      this.#driver.startTicks();
     });
   }
 
@@ -140,7 +140,7 @@ export class PooledRecalls {
   /** Resolves when the threads have freed what they kept. */
   async endThreads(): Promise<void> {
     this.#pool.endThreads();
-    await Promise.all(this.#ending);
+    await this.#driver.ended();
   }
 
   /** No thread has the file open during the work: Windows would not replace it, and other systems would keep the old one. */
@@ -156,9 +156,9 @@ export class PooledRecalls {
 
   /** Recalls that have not been answered fail with `shutting_down`. */
   async close(): Promise<void> {
-    this.#stopTicks?.();
+    this.#driver.stopTicks();
     this.#pool.close(new EngramError('shutting_down', 'the store was closed before the recall completed'));
-    await Promise.all(this.#ending);
+    await this.#driver.ended();
   }
 
   #sharesVectors(table: GuardedTable): boolean {
@@ -189,29 +189,10 @@ export class PooledRecalls {
       hasVectorAccess: vectors !== undefined,
       send: (job) => thread.send(job),
       interrupt: () => thread.interrupt(),
-      end: () => {
-        const ending: Promise<void> = Promise.resolve(thread.end()).then(() => {
-          this.#ending.delete(ending);
-          if (vectors) this.#freeScratchAreas.push(vectors.scratchArea);
-        });
-        this.#ending.add(ending);
+      end: async () => {
+        await this.#driver.end(thread);
+        if (vectors) this.#freeScratchAreas.push(vectors.scratchArea);
       },
     };
-  }
-
-  #wake(): void {
-    if (this.#isWaking) return;
-    this.#isWaking = true;
-    this.#clock.soon(() => {
-      this.#isWaking = false;
-      this.#pool.advance();
-    });
-  }
-
-  #tick(): void {
-    this.#pool.tick();
-    if (this.#pool.needsTicks) return;
-    this.#stopTicks?.();
-    this.#stopTicks = undefined;
   }
 }
