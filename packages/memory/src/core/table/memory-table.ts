@@ -28,6 +28,8 @@ import { TextIndex } from './text-index.js';
 export interface TableOwner {
   /** A change has failed, such as for lack of RAM. */
   dropIndex(): void;
+  /** Drops the index if the error is a lack of RAM, and throws any other. */
+  changeFailed?(error: unknown): void;
   /** The index thread has ended in the middle of a job. */
   loseIndex?(): void;
 }
@@ -369,8 +371,8 @@ export class MemoryTable {
     try {
       this.readTextsInTurns();
     } catch (error) {
-      if (this.owner === undefined || !(error instanceof RangeError)) throw error;
-      this.owner.dropIndex();
+      if (this.owner?.changeFailed === undefined) throw error;
+      this.owner.changeFailed(error);
     }
   }
 

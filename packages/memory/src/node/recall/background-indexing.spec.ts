@@ -1,5 +1,5 @@
 import { ManualClock } from '@engram/kernel';
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { memoryWith } from '../../../test/memory-fixtures.js';
 import { UnreadTexts } from '../../core/backlog/unread-texts.js';
 import { GuardedTable } from '../../core/table/guarded-table.js';
@@ -71,36 +71,4 @@ test('a text that has waited for a long reader is indexed without a recall', () 
   expect(table.asApplied.vocabulary.size).toBe(0);
   clock.advance(1_000);
   expect(table.asApplied.vocabulary.size).toBe(1);
-});
-
-/** The failure is mocked, because a real allocation cannot be made to fail in one table. */
-function failingFirst(error, count) {
-  const { clock, unread } = begin(0);
-  const dropped = [];
-  const tables = Array.from({ length: count }, () => new MemoryTable(unread));
-  tables.forEach((table, at) => (table.owner = { dropIndex: () => dropped.push(at) }));
-  vi.spyOn(tables[0].textIndex, 'step').mockImplementation(() => {
-    throw error;
-  });
-  function write() {
-    for (const table of tables) table.add(memoryWith('m', 'lighthouse'));
-    clock.advance(10_000);
-  }
-  return { tables, dropped, write };
-}
-
-test.each([
-  ['between requests', 3],
-  ['during a write to another space', 1_025],
-])('a lack of RAM %s costs only the index that has it', (_when, count) => {
-  const { tables, dropped, write } = failingFirst(new RangeError('Array buffer allocation failed'), count);
-  write();
-  expect(dropped).toEqual([0]);
-  expect(tables.filter(({ vocabulary }) => vocabulary.size === 1)).toHaveLength(count - 1);
-});
-
-test('any other failure is not taken for a lack of RAM', () => {
-  const { dropped, write } = failingFirst(new TypeError('a fault'), 3);
-  expect(write).toThrow('a fault');
-  expect(dropped).toEqual([]);
 });

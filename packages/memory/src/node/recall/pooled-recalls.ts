@@ -185,14 +185,14 @@ export class PooledRecalls {
     const vectors = file === undefined || scratchArea === undefined ? undefined : { file, scratchArea };
     const thread = this.#threads.start(events, vectors);
     if (vectors) this.#freeScratchAreas.pop();
+    const onFreed = (): void => {
+      if (vectors) this.#freeScratchAreas.push(vectors.scratchArea);
+    };
     return {
       hasVectorAccess: vectors !== undefined,
       send: (job) => thread.send(job),
       interrupt: () => thread.interrupt(),
-      end: async () => {
-        await this.#driver.end(thread);
-        if (vectors) this.#freeScratchAreas.push(vectors.scratchArea);
-      },
+      end: () => this.#driver.end(thread, onFreed),
     };
   }
 }

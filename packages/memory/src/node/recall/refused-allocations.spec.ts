@@ -1,5 +1,5 @@
 /** `limitAllocations` stands in for an rlimit. Where only a very large space would reach it, a mock throws the same error. */
-import { parseSpaceId } from '@engram/kernel';
+import { ManualClock, parseSpaceId } from '@engram/kernel';
 import { systemClock } from '@engram/kernel/node';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { MemoryTerms } from '../../core/text/memory-terms.js';
@@ -16,6 +16,7 @@ import { ExpiryTimes } from '../expiry-times.js';
 import { openMemoryStore } from '../memory-store.js';
 import { writeSegment, type SegmentWriterParts } from '../segments/write-segment.js';
 import { SpaceTable } from '../spaces/space-table.js';
+import { IndexingPace } from './indexing-pace.js';
 
 afterEach(() => {
   limitAllocations(undefined);
@@ -27,6 +28,10 @@ function refuse(): never {
 }
 
 const refuseNextPosting = () => vi.spyOn(Postings.prototype, 'append').mockImplementationOnce(refuse);
+const failNextPosting = (error) =>
+  vi.spyOn(Postings.prototype, 'append').mockImplementationOnce(() => {
+    throw error;
+  });
 const newWords = (number: number) =>
   range(0, 12)
     .map((at) => `a0b1c2d3e4f5a6b7c8d9e0x${number}y${at}`)
@@ -96,6 +101,63 @@ test('with too many spaces waiting, a refusal drops the index whose texts were r
   apply(store, others);
 
   expect([store.indexes.has(space), store.indexes.missing]).toEqual([false, 1]);
+});
+
+/** A space with a hundred indexed memories, whose background turns the test runs. */
+function inBackground() {
+  const [spaces, clock] = [new SpaceTable(() => 0, vi.fn()), new ManualClock()];
+  spaces.unread.pace = new IndexingPace(clock);
+  const state = spaces.open(space);
+  const memories = range(0, 100).map((number) => memoryOf(number));
+  for (const memory of memories) state.add(memory, 1);
+  clock.advance(1_000);
+  return { state, memories, turns: () => clock.advance(1_000) };
+}
+
+test.each([
+  new RangeError('Array buffer allocation failed'),
+  Object.assign(new Error('Failed to allocate memory'), { code: 'ERR_MEMORY_ALLOCATION_FAILED' }),
+])('between requests, %s costs the index', (error) => {
+  const { state, turns } = inBackground();
+  state.add(memoryOf(100), 1);
+  failNextPosting(error);
+  turns();
+  expect([state.isIndexed, state.memories]).toEqual([false, 101]);
+});
+
+test('between requests, a fault is not taken for a lack of RAM', () => {
+  const { state, turns } = inBackground();
+  state.add(memoryOf(100), 1);
+  failNextPosting(new RangeError('offset is out of bounds'));
+  expect(turns).toThrow('out of bounds');
+});
+
+test.each([
+  ['between requests', ({ turns }) => turns()],
+  ['for a forget', ({ state, memories }) => state.remove(idOf(3), memories[3], 1)],
+])('a compact index that lacks RAM %s is given up, and the old one stays', (_when, goOn) => {
+  const parts = inBackground();
+  const { state, memories } = parts;
+  const { index } = state;
+  const rebuild = state.rebuildIndex([memories.slice(0, 50), memories.slice(50)]);
+  rebuild.next();
+  const refusal = refuseNextPosting();
+
+  goOn(parts);
+
+  expect([refusal.mock.calls.length, rebuild.next().done, state.isIndexed]).toEqual([1, true, true]);
+  expect(state.index).toBe(index);
+  expect(index.recall({ text: 'ferry' }, { limit: 100 }).hits).toHaveLength(state.memories);
+});
+
+test('a compact index that has replaced the old one is dropped like that', () => {
+  const { state, memories, turns } = inBackground();
+  const { index } = state;
+  Array.from(state.rebuildIndex([memories]));
+  expect(state.index).not.toBe(index);
+  refuseNextPosting();
+  turns();
+  expect(state.isIndexed).toBe(false);
 });
 
 test('a purge without RAM for a compact index keeps the old one', async () => {

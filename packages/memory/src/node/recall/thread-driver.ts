@@ -44,12 +44,13 @@ export class ThreadDriver {
     this.#stopTicks = undefined;
   }
 
-  /** Ends a thread. Resolves when its memory is freed. */
-  async end(thread: { end(): void | Promise<void> }): Promise<void> {
-    const ending = Promise.resolve(thread.end());
+  /** Ends a thread. @param onFreed Hears that its memory is freed. */
+  end(thread: { end(): void | Promise<void> }, onFreed?: () => void): void {
+    const ending: Promise<void> = Promise.resolve(thread.end()).then(() => {
+      this.#ending.delete(ending);
+      onFreed?.();
+    });
     this.#ending.add(ending);
-    await ending;
-    this.#ending.delete(ending);
   }
 
   /** Resolves when the threads that were ended so far have freed their memory. */

@@ -13,6 +13,7 @@ import type { SpaceRecord } from '../records/record-codec.js';
 import type { Segment } from '../segments/segment-codec.js';
 import type { SpaceCounts } from '../segments/segment-records.js';
 import { KeptCorrections } from './kept-corrections.js';
+import { ReplacementOwner } from './replacement-owner.js';
 
 /** The statistics and the policy of a space. */
 export interface SpaceSummary {
@@ -222,7 +223,7 @@ export class SpaceState {
     try {
       this.#index.removeVectors();
     } catch (error) {
-      this.#changeFailed(error);
+      this.changeFailed(error);
     }
     this.#host.onGone(this.space);
   }
@@ -232,7 +233,7 @@ export class SpaceState {
     try {
       return this.#index.addVector(id, vector);
     } catch (error) {
-      this.#changeFailed(error);
+      this.changeFailed(error);
       return false;
     }
   }
@@ -266,7 +267,7 @@ export class SpaceState {
   }
 
   /** A logged operation cannot be refused, and a failed allocation leaves half of a change. So it costs the index. */
-  #changeFailed(error: unknown): void {
+  changeFailed(error: unknown): void {
     if (!isOutOfMemory(error)) throw error;
     this.dropIndex();
   }
@@ -275,7 +276,7 @@ export class SpaceState {
     try {
       if (this.#belongsInIndex(memory.id)) this.#addToIndex(memory);
     } catch (error) {
-      this.#changeFailed(error);
+      this.changeFailed(error);
     }
     this.#dropped?.corrections.add(correctionOf(memory));
   }
@@ -286,7 +287,7 @@ export class SpaceState {
     try {
       if (table?.isReleased === false) table.asApplied.readTextsInTurns();
     } catch (error) {
-      this.#changeFailed(error);
+      this.changeFailed(error);
     }
   }
 
@@ -295,7 +296,7 @@ export class SpaceState {
     try {
       return this.#index.table?.sweep() ?? (() => true);
     } catch (error) {
-      this.#changeFailed(error);
+      this.changeFailed(error);
       return () => true;
     }
   }
@@ -303,7 +304,7 @@ export class SpaceState {
   #addToIndex(memory: Memory): void {
     const searchable = this.#searchable(memory);
     this.#index.add(searchable);
-    this.#next?.add(searchable);
+    if (this.#next) this.#changeNext((next) => next.add(searchable));
     this.#peak = Math.max(this.#peak, this.#index.size);
     if (searchable.embedding !== undefined) this.#embedded ??= memory.id;
   }
@@ -313,9 +314,9 @@ export class SpaceState {
     try {
       const indexed = this.#placeholders?.delete(id) === true ? placeholderOf(this.space, id) : memory;
       if (!this.#index.remove(id, indexed)) return false;
-      this.#next?.remove(id, memory);
+      if (this.#next) this.#changeNext((next) => next.remove(id, memory));
     } catch (error) {
-      this.#changeFailed(error);
+      this.changeFailed(error);
     }
     if (id === this.#embedded) this.#embedded = undefined;
     this.#host.onGone(this.space, id);
@@ -373,7 +374,9 @@ export class SpaceState {
    */
   *rebuildIndex(pages: Iterable<readonly Memory[]>): Generator<number, void> {
     if (!this.isIndexed || this.anyPlaceholder !== undefined) return;
-    const next = (this.#next = new LazyIndex(this.#host.unread, this));
+    const owner = new ReplacementOwner(this, () => (this.#index === next ? this.dropIndex() : this.#dropNext()));
+    const next: LazyIndex = new LazyIndex(this.#host.unread, owner);
+    this.#next = next;
     try {
       for (const page of pages) {
         for (const memory of page) if (!next.has(memory.id)) next.add(this.#searchable(memory));
@@ -469,6 +472,15 @@ export class SpaceState {
   /** Packed memories take about as much as their records. */
   #ramOf(index: LazyIndex): number {
     return index.tableBytes ?? (this.#bytes * index.size) / Math.max(1, this.memories);
+  }
+
+  #changeNext(change: (next: LazyIndex) => void): void {
+    try {
+      change(this.#next!);
+    } catch (error) {
+      if (!isOutOfMemory(error)) throw error;
+      this.#dropNext();
+    }
   }
 
   #dropNext(): void {
