@@ -142,6 +142,64 @@ test('forgetting by filter goes on from its cursor after a failover, and names t
   expect(await story.healed()).toEqual(onEach('text 7'));
 });
 
+/**
+ * The primary takes a provisional write of ada, and then gives a replica with an empty disk a snapshot. A patch keeps the write
+ * waiting until `resume`, which is otherwise a matter of a second.
+ */
+async function snapshotBesideWaitingWrite({ isInLog = false, isAppended = false } = {}) {
+  // The nodes of such a seed keep a short log.
+  const story = await Story.formed(106, 3);
+  const { primary } = story;
+  const draft = { space, id: 'waits' as MemoryId, content: 'of ada', tags: ['ada'] };
+  await story.store(primary, 'other', 'stays');
+  if (isInLog) await story.ask(primary, (operations) => operations.store(draft));
+  const primaries = primary.node!.replicated!.primaries!;
+  let appends = 0;
+  const resume = patched(primaries, 'append', (append) => async (...given) => {
+    if (isAppended && appends++ === 0) await append.apply(primaries, given);
+    throw new Error('no response');
+  });
+  await story.settle(primary.node!.engine.withoutPrimary!.store(draft));
+  await story.run(3_000);
+  // These entries push the first ones out of the log.
+  for (let filler = 0; filler < 12; filler++) {
+    await story.ask(primary, (operations) => operations.setSpacePolicy(space, { partitionPolicy: 'available' }));
+    await story.run(1_000);
+  }
+  const emptied = story.machines.find(({ id }) => id !== primary.id)!;
+  emptied.restart('empty');
+  const contents = () =>
+    emptied.process?.node?.engine.list(space, { limit: 10 }).memories.map(({ content }) => content);
+  await story.becomes(() => story.isReady && contents()?.includes('stays') === true);
+  await story.run(3_000);
+  expect(primary.node!.engine.status().provisional).toBe(1);
+  expect(primary.node!.replicated!.core!.replicationCounters()!.snapshotsSent).toBeGreaterThan(0);
+  return { story, sender: story.machines.find(({ id }) => id === primary.id)!, received: contents(), resume };
+}
+
+test('a snapshot leaves out a provisional store, so it does not outlast a forget by filter if its node loses the disk', async () => {
+  const { story, sender, received } = await snapshotBesideWaitingWrite();
+  sender.restart('empty');
+  await story.run(3_000);
+  await story.becomes(() => story.isSettled);
+  expect(await story.forgetTag(story.primary, 'ada')).toMatchObject({ missingNodes: [] });
+  expect([received, await story.healed()]).toEqual([['stays'], onEach('stays')]);
+});
+
+test('the receiver of a snapshot gets such a store from the log, without a repair', async () => {
+  const { story, resume } = await snapshotBesideWaitingWrite();
+  resume();
+  expect(await story.healed()).toEqual(onEach('stays', 'of ada'));
+  expect(story.running.map(({ node }) => node!.replicated!.comparisons()!.repaired)).toEqual([0, 0, 0]);
+});
+
+test.each([
+  ['repeats a store of the log', { isInLog: true }],
+  ['has reached the log', { isAppended: true }],
+])('a snapshot has a provisional store that %s', async (_how, given) => {
+  expect((await snapshotBesideWaitingWrite(given)).received).toEqual(['stays', 'of ada']);
+});
+
 test('forgetting by filter finds a store that has not reached its level, which then never appears', async () => {
   const story = await Story.formed(5, 3);
   const { primary } = story;

@@ -242,6 +242,7 @@ export class Engine {
     this.#state = new MemoryState({
       verify: () => this.scrub.now(),
       hasUnsent: (partition) => this.withoutPrimary?.hasUnsent(partition) === true,
+      unlogged: () => this.withoutPrimary?.unlogged,
       disk: this.disk,
       unconfirmed: this.unconfirmed,
       spacesOf: (partition) => this.spaceDirectory.spacesOf(partition),

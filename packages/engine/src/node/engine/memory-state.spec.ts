@@ -12,7 +12,8 @@ import { ReplicationPerformer, type StateStore } from '@engram/cluster/internal/
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { until } from '../../testing/replicated-nodes.js';
 import { MemoryState, type MemoryStateParts } from './memory-state.js';
-import { encodeChunk } from './snapshot-chunk.js';
+import { decodeChunk, encodeChunk } from './snapshot-chunk.js';
+import { UnloggedStores } from '../provisional/unlogged-stores.js';
 import { simulatedDisk } from '../../../test/simulated-disk.js';
 
 const here = parseNodeId('here');
@@ -389,4 +390,16 @@ test('an exception in the core stops replication, not the process', async () => 
   broken.perform({ kind: 'append-log', id: 1, entries: [entry(1, epochOpenPayload)] });
   await until(() => failures.length === 1);
   expect(failures[0]!.message).toContain('an invariant broke');
+});
+
+test('a snapshot leaves out a provisional store until another replica has sent it', () => {
+  const unlogged = new UnloggedStores();
+  const state = stateOf({ unlogged: () => unlogged });
+  const storedIds = () =>
+    decodeChunk(state.openSnapshot(7, 3).read('', 2 ** 20).bytes).flatMap(({ memory }) => memory?.id ?? []);
+  for (const name of ['sent', 'waits']) unlogged.add(space, parseMemoryId(name));
+  store.merge(['logged', 'sent', 'waits'].map(storing));
+  expect(storedIds()).toEqual(['logged']);
+  state.merge(7, encodeChunk([storing('sent')]));
+  expect(storedIds()).toEqual(['logged', 'sent']);
 });

@@ -11,6 +11,7 @@ import type {
 } from '@engram/cluster/internal/node';
 import { ConfirmedSnapshot } from './confirmed-snapshot.js';
 import type { DiskGuard } from '../disk/disk-guard.js';
+import type { UnloggedStores } from '../provisional/unlogged-stores.js';
 import type { LogWrite } from './commit-log.js';
 import type { ReviewedOperations } from './review.js';
 import { decodeChunk, encodeChunk } from './snapshot-chunk.js';
@@ -50,6 +51,8 @@ export interface MemoryStateParts {
   readonly verify?: () => Promise<void>;
   /** Whether provisional writes wait for their primary. @internal */
   readonly hasUnsent?: (partition?: number) => boolean;
+  /** Undefined on a node that takes no provisional writes. @internal */
+  readonly unlogged?: () => UnloggedStores | undefined;
   /** Writes that may still vanish. A replica that got one outside the log would show it. @internal */
   readonly unconfirmed?: Pick<UnconfirmedWrites, 'hides' | 'pendingIn'>;
   /** Records a time stamp of another node, so that later stamps of this node are higher. */
@@ -154,7 +157,9 @@ export class MemoryState implements ReplicatedState {
     return {
       read: (cursor, bytesMax) => {
         const { operations, next } = this.#confirmedAt(partition, seq).read(spaces, cursor, bytesMax);
-        return { bytes: encodeChunk(operations), next };
+        const unlogged = this.#parts.unlogged?.();
+        const logged = operations.filter((operation) => unlogged?.isLeftOut(operation, seq) !== true);
+        return { bytes: encodeChunk(logged), next };
       },
     };
   }
@@ -167,6 +172,8 @@ export class MemoryState implements ReplicatedState {
       (disk?.level === 'ok' || store.lookup?.(operation.memory.space, operation.memory.id).kind === 'absent');
     const added = disk?.isWatching === true ? operations.filter(isNew).length : 0;
     if (added > 0) disk!.admitReplicated((part.length * added) / operations.length, added);
+    const unlogged = this.#parts.unlogged?.();
+    for (const operation of operations) unlogged?.arrived(operation, 0);
     store.merge(operations);
   }
 

@@ -1,7 +1,7 @@
 import type { ClusterDriver, Primaries } from '@engram/cluster/internal/node';
 import { EngramError, nowMs, type Clock, type MemoryId, type SpaceId } from '@engram/kernel';
 import { assert } from '@engram/kernel/internal/core';
-import type { LoggedOperation, MemoryDraft, MemoryStore, StoreOperation } from '@engram/memory';
+import type { LoggedOperation, Memory, MemoryDraft, MemoryStore, StoreOperation } from '@engram/memory';
 import { spaceOfOperation } from '@engram/memory/internal/node';
 import { otherIdsOf } from '../erasure/other-attempts.js';
 import { exchangesAmong } from '../erasure/quoting-exchanges.js';
@@ -11,6 +11,7 @@ import type { HeardListings } from '../provisional/heard-listings.js';
 import type { LeavingMark } from '../provisional/leaving-mark.js';
 import { ProvisionalCluster } from '../provisional/provisional-cluster.js';
 import type { SpaceTerms } from '../provisional/space-terms.js';
+import type { UnloggedStores } from '../provisional/unlogged-stores.js';
 import type { AckLevel, Durability, ForgetResult, EngineLog, StoreResult, WriteOptions } from './engine-types.js';
 import { idempotencyMs } from './idempotency-key.js';
 import { idLock, type KeyLocks } from './key-locks.js';
@@ -87,9 +88,15 @@ export class WithoutPrimary {
     return this.#cluster;
   }
 
+  /** @internal */
+  get unlogged(): UnloggedStores {
+    return this.#handOver.unlogged;
+  }
+
   /** Must be called with the entries that the store has applied. @internal */
   applied(entries: readonly LoggedOperation[]): void {
-    for (const { partition, operation } of entries) {
+    for (const { partition, seq, operation } of entries) {
+      if (operation !== undefined) this.unlogged.arrived(operation, seq);
       if (operation === undefined || operation.kind === 'forget') continue;
       if (operation.kind !== 'store' || operation.memory.embedding !== undefined)
         this.#cluster?.changed(partition, spaceOfOperation(operation));
@@ -286,6 +293,7 @@ export class WithoutPrimary {
       if (beganMs !== undefined) this.#handOver.ages.note(operation, nowMs(this.#parts.clock) - beganMs);
       else if (operation.kind === 'forget') this.#handOver.ages.delete(operation);
       this.#handOver.planRound();
+      if (operation.kind === 'store') this.#noteIfNew(operation.memory);
       store.merge([operation]);
       this.#parts.unconfirmed.show(operation);
       await store.flush().catch((error: EngramError) => {
@@ -295,6 +303,10 @@ export class WithoutPrimary {
     } finally {
       release();
     }
+  }
+
+  #noteIfNew({ space, id }: Memory): void {
+    if (this.#parts.store.lookup(space, id).kind === 'absent') this.unlogged.add(space, id);
   }
 
   #durability(): Durability {

@@ -6,6 +6,7 @@ import type { AckLevel, EngineLog } from '../engine/engine-types.js';
 import type { ProvisionalOperation, ProvisionalWrites } from '../engine/provisional-writes.js';
 import { encodeChunk } from '../engine/snapshot-chunk.js';
 import type { ProvisionalCluster } from './provisional-cluster.js';
+import { UnloggedStores } from './unlogged-stores.js';
 import { WriteAges } from './write-ages.js';
 
 export interface HandOverParts {
@@ -28,6 +29,7 @@ const bytesAtOnce = 2 ** 20;
 /** Brings provisional writes to their primaries, in rounds. */
 export class HandOver {
   readonly ages: WriteAges;
+  readonly unlogged = new UnloggedStores();
   readonly #parts: HandOverParts;
   readonly #cluster: () => ProvisionalCluster | undefined;
   /** Cancels the next round. Undefined while none is planned. */
@@ -121,7 +123,10 @@ export class HandOver {
 
   remove(operations: readonly ProvisionalOperation[]): Promise<void> {
     const { writes } = this.#parts;
-    for (const operation of operations) if (writes.includes(operation)) this.ages.delete(operation);
+    for (const operation of operations.filter((each) => writes.includes(each))) {
+      this.ages.delete(operation);
+      this.unlogged.delete(operation);
+    }
     return writes.replicated(operations);
   }
 
