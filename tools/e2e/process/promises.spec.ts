@@ -67,9 +67,13 @@ test('writes that only a dead primary had are distinguished from acknowledged on
   await Promise.all(others.map((node) => copies.start(node)));
   const asked = await eventually(
     () => copies.ask(others[0]!, 'POST', '/api/v1/memory', memory('of a majority', { id: 'contested' })),
-    ({ status }) => status === 201,
+    // An attempt that has timed out may have stored it, and the next is then a repetition.
+    ({ status }) => status === 201 || status === 200,
   );
-  expect(asked.body.durability).toMatchObject({ requested: 'quorum' });
+  expect(asked.body).toMatchObject({
+    content: 'of a majority',
+    durability: { requested: 'quorum', reached: 'quorum' },
+  });
 
   // The client follows the hint and repeats the request, here at the node that already has the entry.
   await copies.start(primary);
