@@ -99,7 +99,7 @@ interface RecordsRequest extends RangeRequest {
 /**
  * Keeps the replicas of a partition equal where the log cannot: after a damaged record, a lost page, or a defect. A primary
  * compares digests with each follower at the same entry of the log. Where they differ, it compares the records and moves
- * only those that differ.
+ * only those that differ. The fingerprint trees of `@engram/gossip` would need RAM for each record, and report lag as divergence.
  *
  * ```text
  * the follower lacks it                        -> the primary sends it

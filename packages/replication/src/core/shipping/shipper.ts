@@ -540,7 +540,8 @@ function areSame(a: readonly BatchGroup[], b: readonly BatchGroup[]): boolean {
  * Returns the position of a snapshot: normally the last committed entry. The receiver has no log of the entries in a
  * snapshot, so they must never diverge. Entries that the log no longer holds were committed, because `retainFrom`
  * protects all others. If the replica is already at that position and still cannot be served from the log, the
- * snapshot covers everything that is durable on this node. A replica that has asked for the snapshot can stay at its position.
+ * snapshot covers everything that is durable on this node, because unconfirmed entries have no other way to reach a quorum.
+ * A replica that has asked for the snapshot can stay at its position.
  */
 function snapshotPosition(copy: PartitionReplica, { sent, needsSnapshot }: ReplicaCursor): Position {
   const released = (copy.logIndex.firstSeq ?? copy.durable + 1) - 1;
