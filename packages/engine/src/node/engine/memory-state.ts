@@ -158,7 +158,8 @@ export class MemoryState implements ReplicatedState {
       read: (cursor, bytesMax) => {
         const { operations, next } = this.#confirmedAt(partition, seq).read(spaces, cursor, bytesMax);
         const unlogged = this.#parts.unlogged?.();
-        const logged = operations.filter((operation) => unlogged?.isLeftOut(operation, seq) !== true);
+        const epoch = this.#parts.store.applied.partitions.get(partition)?.epoch;
+        const logged = operations.filter((operation) => unlogged?.isLeftOut(operation, seq, epoch) !== true);
         return { bytes: encodeChunk(logged), next };
       },
     };
@@ -173,7 +174,7 @@ export class MemoryState implements ReplicatedState {
     const added = disk?.isWatching === true ? operations.filter(isNew).length : 0;
     if (added > 0) disk!.admitReplicated((part.length * added) / operations.length, added);
     const unlogged = this.#parts.unlogged?.();
-    for (const operation of operations) unlogged?.arrived(operation, 0);
+    for (const operation of operations) unlogged?.delete(operation);
     store.merge(operations);
   }
 

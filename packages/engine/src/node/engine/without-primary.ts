@@ -95,8 +95,9 @@ export class WithoutPrimary {
 
   /** Must be called with the entries that the store has applied. @internal */
   applied(entries: readonly LoggedOperation[]): void {
-    for (const { partition, seq, operation } of entries) {
-      if (operation !== undefined) this.unlogged.arrived(operation, seq);
+    for (const entry of entries) {
+      const { partition, operation } = entry;
+      if (operation !== undefined) this.unlogged.applied(operation, entry);
       if (operation === undefined || operation.kind === 'forget') continue;
       if (operation.kind !== 'store' || operation.memory.embedding !== undefined)
         this.#cluster?.changed(partition, spaceOfOperation(operation));
