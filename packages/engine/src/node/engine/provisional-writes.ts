@@ -1,9 +1,10 @@
 import { EngramError, type Hlc, type MemoryId, type NodeId, type SpaceId } from '@engram/kernel';
-import type { ForgetOperation, StoreOperation } from '@engram/memory';
-import { decodeOperation, encodeOperation } from '@engram/memory/internal/node';
+import type { ForgetOperation, Operation, StoreOperation } from '@engram/memory';
+import { decodeOperation, encodeOperation, spaceOfOperation } from '@engram/memory/internal/node';
 import { openWriteAheadLog, type Lsn, type WalOptions, type WriteAheadLog } from '@engram/replication';
 import { nodeFileSystem } from '@engram/replication/internal/node';
 import { LogStart } from '../provisional/log-start.js';
+import { idOf } from './confirmed-snapshot.js';
 
 /** A write that a replica may accept while no primary can be reached. */
 export type ProvisionalOperation = StoreOperation | ForgetOperation;
@@ -195,12 +196,11 @@ export class ProvisionalWrites {
 }
 
 /** The memory that an operation changes. */
-export function nameOf(operation: ProvisionalOperation): string {
-  const { space, id } = operation.kind === 'store' ? operation.memory : operation;
-  return `${space} ${id}`;
+export function nameOf(operation: Operation): string {
+  return `${spaceOfOperation(operation)} ${idOf(operation) ?? ''}`;
 }
 
-const keyOf = (bytes: Uint8Array): string => nameOf(decodeOperation(bytes) as ProvisionalOperation);
+const keyOf = (bytes: Uint8Array): string => nameOf(decodeOperation(bytes));
 
 function spaceOf(key: string): SpaceId {
   return key.slice(0, key.indexOf(' ')) as SpaceId;

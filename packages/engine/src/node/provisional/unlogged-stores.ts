@@ -1,8 +1,7 @@
 import type { MemoryId, SpaceId } from '@engram/kernel';
 import type { Operation } from '@engram/memory';
-import { spaceOfOperation } from '@engram/memory/internal/node';
 import type { Position } from '@engram/replication/core';
-import { idOf } from '../engine/confirmed-snapshot.js';
+import { nameOf } from '../engine/provisional-writes.js';
 
 /**
  * The waiting provisional stores that a snapshot leaves out. Its receiver would neither hand them over, nor report them to a forget by
@@ -43,5 +42,3 @@ export class UnloggedStores {
     return this.#firstEntries.size === 0 ? undefined : this.#firstEntries.get(nameOf(operation));
   }
 }
-
-const nameOf = (operation: Operation): string => `${spaceOfOperation(operation)} ${idOf(operation) ?? ''}`;
