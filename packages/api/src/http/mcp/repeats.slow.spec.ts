@@ -232,8 +232,10 @@ test('a pasted trace finds its note, also if it is longer than a cue may be', as
 });
 
 test('recall shows the end of a long text if that is what matches', async () => {
-  const { remember, recall } = newSpace();
+  const { space, remember, recall } = newSpace();
   await remember(`${Array.from({ length: 60_000 }, (_, at) => `word${at}`).join(' ')} and then a zeppelin landed`);
+  // A forwarded write may return before its text is indexed. One without a deadline waits for the index, however busy the machine is.
+  await node.engine.store({ space, content: 'A later note', tags: [] });
   expect(JSON.stringify(await recall('zeppelin'))).toContain('a zeppelin landed');
 });
 

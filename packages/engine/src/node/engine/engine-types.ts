@@ -40,6 +40,8 @@ export interface WriteOptions extends IfVersion {
   readonly places?: readonly number[];
   /** Set for a retry: the milliseconds since an attempt that may have succeeded. It does not refill a space deleted since. @internal */
   readonly retryAgeMs?: (() => number) | undefined;
+  /** Set for a caller with a deadline: whether the write, once it is durable, may still wait for the index. @internal */
+  readonly hasTime?: (() => boolean) | undefined;
 }
 
 /** A stored memory, and how durable it is. */

@@ -72,6 +72,9 @@ interface AcceptedItem {
   readonly outcome: 'stored' | 'already-stored';
 }
 
+/** For writes that are too rare to need a pace. They wait for the index only while its backlog is full. */
+const atOnce: WriteOptions = { hasTime: () => false };
+
 /** Takes each write of an `Engine` from its checks and locks to the commit log, and waits for its ack level. */
 export class WritePath {
   /** The stores that had to wait for another write. */
@@ -117,7 +120,7 @@ export class WritePath {
           break;
         case 'append': {
           const { release } = this.#locks.newSet().take(prepared.write);
-          const durability = await this.commit([prepared.write], level, release);
+          const durability = await this.commit([prepared.write], level, release, options);
           return { outcome: prepared.outcome, memory: storedBy(prepared.write), durability };
         }
       }
@@ -151,7 +154,7 @@ export class WritePath {
     }
     let done: Promise<unknown> = Promise.all(
       accepted.all.map(async ({ writes, items, locks }) => {
-        const settled = await this.commit(writes, items[0]!.level, locks.release).catch(refusal);
+        const settled = await this.commit(writes, items[0]!.level, locks.release, options).catch(refusal);
         items.forEach(({ index, outcome }, at) => {
           results[index] =
             'outcome' in settled ? settled : { outcome, memory: storedBy(writes[at]!), durability: settled };
@@ -205,7 +208,7 @@ export class WritePath {
       // store.
       const atMs = found.kind === 'forgotten' ? found.atMs : this.#parts.wallClockMs();
       const writes = ids.map((id) => newWrite(this.#store, { kind: 'forget', space, id, atMs }, []));
-      const durability = await this.commit(writes, level, this.#locks.acquire(locks));
+      const durability = await this.commit(writes, level, this.#locks.acquire(locks), options);
       return { durability, ...exchangesAmong(ids.slice(0, -1)) };
     }
   }
@@ -226,9 +229,12 @@ export class WritePath {
       const writes = [...exchanges, plan];
       const locks = writes.flatMap((write) => write.locks);
       const pending = this.#locks.firstHeld(locks);
-      if (!pending)
-        return { durability: await this.commit(writes, level, this.#locks.acquire(locks)), ...exchangesAmong(ids) };
-      await pending;
+      if (pending) {
+        await pending;
+        continue;
+      }
+      const durability = await this.commit(writes, level, this.#locks.acquire(locks), options);
+      return { durability, ...exchangesAmong(ids) };
     }
   }
 
@@ -297,7 +303,9 @@ export class WritePath {
       const writes = operations.map((operation) => newWrite(this.#store, operation, []));
       const level = lastingLevel(this.#commitLog);
       // A decision that the store has already may be that of a request that has failed.
-      await (writes.length > 0 ? this.commit(writes, level, this.#locks.acquire(locks)) : this.confirm(space, level));
+      await (writes.length > 0
+        ? this.commit(writes, level, this.#locks.acquire(locks), atOnce)
+        : this.confirm(space, level));
       // Its memories may have expired or been forgotten meanwhile.
       const decided = this.#store.conflict(space, id);
       if (decided === undefined) throw noConflict(space, id, writes.length > 0);
@@ -321,7 +329,7 @@ export class WritePath {
     );
     const write = newWrite(this.#store, { kind: 'set-space-policy', space, policy }, [lock]);
     this.#store.checkCapacity(write.operation);
-    return this.commit([write], level, this.#locks.acquire(write.locks));
+    return this.commit([write], level, this.#locks.acquire(write.locks), atOnce);
   }
 
   #planStore(draft: MemoryDraft, idempotencyKey: string | undefined, options: WriteOptions): StorePlan {
@@ -352,14 +360,19 @@ export class WritePath {
   }
 
   /** Appends writes of one partition. Resolves once they are visible and have reached the requested level. */
-  async commit(writes: readonly Write[], requested: AckLevel, release: () => void): Promise<Durability> {
+  async commit(
+    writes: readonly Write[],
+    requested: AckLevel,
+    release: () => void,
+    options?: Pick<WriteOptions, 'hasTime'>,
+  ): Promise<Durability> {
     const level = writes.some(writesKey) ? lastingLevel(this.#commitLog, requested) : requested;
     try {
       if (this.#commitLog.isReplicated) this.#parts.deletions.check(writes);
       if (this.#parts.hidesWrites()) this.#parts.unconfirmed.sending(writes, level);
       const durability = await this.#commitLog.write(this.#logWritesOf(writes), level);
       this.#parts.unconfirmed.refresh(writes[0]!.space);
-      const indexing = this.#store.indexes.caughtUp(writes[0]!.space);
+      const indexing = this.#store.indexes.paceWriter(writes[0]!.space, options?.hasTime);
       if (indexing) await indexing;
       while (this.#parts.acknowledgements.opened) await this.#parts.acknowledgements.opened;
       return durability;

@@ -42,6 +42,7 @@ async function cluster(partitionPolicy?: 'available' | 'majority') {
     isCut: false,
     isConfirmed: true,
     lacking: 1,
+    remainingMs: Infinity,
     /** Whether a node answers a forwarded read as 0.8.0 does: also without its lease, with a mark. */
     answersStale: false,
     /** Runs while a request waits for the next map. */
@@ -60,7 +61,7 @@ async function cluster(partitionPolicy?: 'available' | 'majority') {
   };
   const callerOf = (header: (name: string) => string | undefined) => ({
     header,
-    remainingMs: () => Infinity,
+    remainingMs: () => state.remainingMs,
     requestId: 'test',
   });
   const forward = async (to: 'one' | 'two', method: 'get', request: never, call: ForwardedCall) => {
@@ -332,6 +333,39 @@ describe('a forwarded write', () => {
     await one.store('new');
     await deleteSpace(...attempts.mock.lastCall!);
     expect(one.ids()).toEqual(['new']);
+  });
+});
+
+describe('a write behind a long text that is being indexed @slow', () => {
+  const content = Array.from({ length: 60_000 }, (_, at) => `word${at}`).join(' ');
+  const writes = {
+    store: (operations) => operations.store(draft),
+    batch: (operations) => operations.storeBatch([draft]),
+    forget: (operations) => operations.forget(notes, tea),
+    policy: (operations) => operations.setSpacePolicy(notes, {}),
+  };
+
+  test.each([
+    ['store', 501, true],
+    ['store', 500, false],
+    ['batch', 501, true],
+    ['batch', 500, false],
+    ['forget', 501, true],
+    ['forget', 500, false],
+    ['policy', 1_000, false],
+  ])('%s with %i of 1 000 ms left waits for the index: %s', async (name, remainingMs, waits) => {
+    const { at, one, state } = await cluster();
+    let isIndexed = false;
+    const long = one.store('long', { content }).then(() => (isIndexed = true));
+    await vi.waitUntil(() => one.ids().includes('long'), { interval: 0, timeout: 60_000 });
+
+    state.remainingMs = 1_000;
+    const writing = writes[name](at('one'));
+    state.remainingMs = remainingMs;
+    await writing;
+
+    expect(isIndexed).toBe(waits);
+    await long;
   });
 });
 

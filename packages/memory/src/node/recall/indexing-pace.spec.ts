@@ -163,6 +163,28 @@ test('a recall stops waiting for its index at its deadline', async () => {
   expect(store.indexes.caughtUp(someSpace)).toBeDefined();
 });
 
+test('a writer waits for its index while it has time', async () => {
+  const store = await storeThatIsBehind();
+  expect(store.indexes.paceWriter(someSpace, () => false)).toBeUndefined();
+  expect(store.indexes.caughtUp(someSpace)).toBeDefined();
+
+  await store.indexes.paceWriter(someSpace, () => true);
+
+  expect(store.indexes.caughtUp(someSpace)).toBeUndefined();
+});
+
+test('a writer without time waits until a full backlog has room @slow', async () => {
+  const store = await open();
+  const content = 'harbor '.repeat(10_000);
+  store.merge(Array.from({ length: 40 }, (_, at) => stored(memoryWith(`long-${at}`, content))));
+  expect(store.indexes.pace.isOverloaded).toBe(true);
+
+  await store.indexes.paceWriter(someSpace, () => false);
+
+  expect(store.indexes.pace.isOverloaded).toBe(false);
+  expect(store.indexes.caughtUp(someSpace)).toBeDefined();
+});
+
 test('a recall that is meant for a thread leaves the texts that wait to later turns', async () => {
   const recallThreads = { ...simulatedThreads({ clock: systemClock }), memoriesMin: 1 };
   const store = await storeThatIsBehind({ recallThreads });

@@ -60,6 +60,11 @@ export class IndexingPace implements ReadingPace {
     this.#clock = clock;
   }
 
+  /** Whether the main thread has more texts to read than `backlogWeightMax`. */
+  get isOverloaded(): boolean {
+    return this.#weight > backlogWeightMax;
+  }
+
   read(reader: SteppedReader): void {
     const { texts } = reader;
     if (!this.isBehind(reader)) {
@@ -69,7 +74,7 @@ export class IndexingPace implements ReadingPace {
     }
     this.#note(reader);
     if (this.#weight > backlogWeightMost) this.#force(reader, backlogWeightMost, Infinity);
-    else if (this.#weight > backlogWeightMax) this.#force(reader, backlogWeightMax, forcedStepsMax);
+    else if (this.isOverloaded) this.#force(reader, backlogWeightMax, forcedStepsMax);
     if (this.#spentMs > carriedMsMax) this.#schedule();
   }
 

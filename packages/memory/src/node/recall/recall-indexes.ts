@@ -28,8 +28,15 @@ export interface RecallIndexes {
    * @param onBegin Hears the estimated size of each.
    */
   rebuild(roomBytes: number, onBegin?: (bytes: number) => void): Promise<number>;
-  /** Undefined unless the index of the space is behind its writes. A writer that waits for it keeps turns short. @internal */
+  /** Undefined unless the index of the space is behind its writes. @internal */
   caughtUp(space: SpaceId): Promise<void> | undefined;
+  /**
+   * The same for a writer, whose wait keeps turns and recalls short.
+   *
+   * @param hasTime Can end the wait, unless the backlog is full.
+   * @internal
+   */
+  paceWriter(space: SpaceId, hasTime?: () => boolean): Promise<void> | undefined;
 }
 
 /** Keeps a store within the RAM of its process. */
@@ -102,6 +109,10 @@ export class StoreIndexes implements RecallIndexes {
     if (state === undefined || !this.#isBehind(state)) return undefined;
     const isOver = (): boolean => !this.#isBehind(state) || this.#spaces.get(space) !== state || goesOn?.() === false;
     return this.pace.until(isOver);
+  }
+
+  paceWriter(space: SpaceId, hasTime?: () => boolean): Promise<void> | undefined {
+    return this.caughtUp(space, hasTime && (() => hasTime() || this.#isFull(space)));
   }
 
   /** Undefined unless the index of the space was lost with a thread, and is being built again. */
@@ -196,6 +207,11 @@ export class StoreIndexes implements RecallIndexes {
   #isBehind({ index }: SpaceState): boolean {
     const { reader, table } = index;
     return (reader !== undefined && this.pace.isBehind(reader)) || (table !== undefined && this.pace.isFull(table));
+  }
+
+  #isFull(space: SpaceId): boolean {
+    const table = this.#spaces.get(space)?.index.table;
+    return this.pace.isOverloaded || (table !== undefined && this.pace.isFull(table));
   }
 
   #recoverLater(state: SpaceState): void {
