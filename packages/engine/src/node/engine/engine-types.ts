@@ -14,6 +14,7 @@ import type { LogStatus, WalOptions } from '@engram/replication';
 import type { Durability as LoggedDurability } from '@engram/cluster';
 import type { DataDirectory } from '@engram/cluster/internal/node';
 import type { CommitLogFactory } from './commit-log.js';
+import type { WritePace } from './write-pace.js';
 
 /** How many replicas must have a write before it is acknowledged. */
 export type AckLevel = (typeof ackLevels)[number];
@@ -28,7 +29,7 @@ export interface Durability extends Omit<LoggedDurability, 'reached'> {
 }
 
 /** How durable a write must be, and how its repetitions are recognised. */
-export interface WriteOptions extends IfVersion {
+export interface WriteOptions extends IfVersion, WritePace {
   /** @default the level of the space's policy, then that of the commit log */
   readonly ack?: AckLevel;
   /** 1 to 255 printable ASCII characters; the same key with the same draft within 24 h stores once. */
@@ -40,8 +41,6 @@ export interface WriteOptions extends IfVersion {
   readonly places?: readonly number[];
   /** Set for a retry: the milliseconds since an attempt that may have succeeded. It does not refill a space deleted since. @internal */
   readonly retryAgeMs?: (() => number) | undefined;
-  /** Set for a caller with a deadline: whether the write, once it is durable, may still wait for the index. @internal */
-  readonly hasTime?: (() => boolean) | undefined;
 }
 
 /** A stored memory, and how durable it is. */

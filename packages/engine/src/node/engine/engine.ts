@@ -93,6 +93,7 @@ import { WithoutPrimary } from './without-primary.js';
 import { WritePath } from './write-path.js';
 import { WriteAdmission } from './write-admission.js';
 import { StorePlanner, type StorePlannerParts } from './store-planner.js';
+import { atOnce } from './write-pace.js';
 
 /** The memories of one node: checks every write, and makes it durable before it is visible. */
 export class Engine {
@@ -260,7 +261,7 @@ export class Engine {
       locks: this.#locks,
       commitLog: () => this.#commitLog,
       partitions,
-      commit: (write) => this.#writes.commit([write], 'quorum', () => {}),
+      commit: (write) => this.#writes.commit([write], 'quorum', () => {}, atOnce),
       wallClockMs: options.wallClockMs,
       clock: options.clock,
     });
@@ -315,12 +316,12 @@ export class Engine {
       hasWaitingForgets: (space) => this.withoutPrimary?.hasWaitingForgets(space) === true,
       countMemories: (space) => (store.space(space) ? this.#unexpired(store.space(space)!).memories : 0),
       levelOf: (space) => this.#writes.levelOf(space, undefined),
-      commit: (space, writes, level) =>
-        writes.length === 0 ? this.#writes.confirm(space, level) : this.#writes.commit(writes, level, () => {}),
+      commit: (space, writes, level, pace) =>
+        writes.length === 0 ? this.#writes.confirm(space, level) : this.#writes.commit(writes, level, () => {}, pace),
       wallClockMs: options.wallClockMs,
     });
     this.erasure = {
-      forgetMatching: (space, request) => this.disk.wayOut(() => erasure.forgetMatching(space, request)),
+      forgetMatching: (space, request, pace) => this.disk.wayOut(() => erasure.forgetMatching(space, request, pace)),
       deleteSpace: (space, request) => this.disk.wayOut(() => erasure.deleteSpace(space, request)),
     };
     this.#startedAt = this.#time.now();

@@ -37,6 +37,7 @@ import { damagedUnder, lockAndReview, type ReviewedOperations } from './review.j
 import type { SpacePartitions } from './space-partitions.js';
 import type { UnconfirmedWrites } from './unconfirmed-writes.js';
 import { newWrite, type StorePlanner, writeOf, type StorePlan, type Write } from './store-planner.js';
+import { atOnce, type WritePace } from './write-pace.js';
 
 /** What a `WritePath` works with. */
 export interface WritePathParts {
@@ -71,9 +72,6 @@ interface AcceptedItem {
   readonly level: AckLevel;
   readonly outcome: 'stored' | 'already-stored';
 }
-
-/** For writes that are too rare to need a pace. They wait for the index only while its backlog is full. */
-const atOnce: WriteOptions = { hasTime: () => false };
 
 /** Takes each write of an `Engine` from its checks and locks to the commit log, and waits for its ack level. */
 export class WritePath {
@@ -364,7 +362,7 @@ export class WritePath {
     writes: readonly Write[],
     requested: AckLevel,
     release: () => void,
-    options?: Pick<WriteOptions, 'hasTime'>,
+    pace?: WritePace,
   ): Promise<Durability> {
     const level = writes.some(writesKey) ? lastingLevel(this.#commitLog, requested) : requested;
     try {
@@ -372,7 +370,7 @@ export class WritePath {
       if (this.#parts.hidesWrites()) this.#parts.unconfirmed.sending(writes, level);
       const durability = await this.#commitLog.write(this.#logWritesOf(writes), level);
       this.#parts.unconfirmed.refresh(writes[0]!.space);
-      const indexing = this.#store.indexes.paceWriter(writes[0]!.space, options?.hasTime);
+      const indexing = this.#store.indexes.caughtUp(writes[0]!.space, pace?.hasTime);
       if (indexing) await indexing;
       while (this.#parts.acknowledgements.opened) await this.#parts.acknowledgements.opened;
       return durability;

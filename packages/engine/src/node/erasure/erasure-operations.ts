@@ -2,6 +2,7 @@ import { EngramError, type MemoryId, type NodeId, type SpaceId } from '@engram/k
 import type { MemoryFilter } from '@engram/memory';
 import { checkFilter } from '@engram/memory/internal/core';
 import type { Durability } from '../engine/engine-types.js';
+import type { WritePace } from '../engine/write-pace.js';
 
 /** One step of forgetting by the filters of a list. At least one of them must be given, and all apply together. */
 export interface ForgetMatchingRequest extends MemoryFilter {
@@ -56,7 +57,7 @@ export interface ErasureOperations {
    *
    * @throws EngramError `invalid_argument` without a filter, `space_not_found`, and the errors of a write
    */
-  forgetMatching(space: SpaceId, request: ForgetMatchingRequest): Promise<ForgottenStep>;
+  forgetMatching(space: SpaceId, request: ForgetMatchingRequest, pace?: WritePace): Promise<ForgottenStep>;
   /**
    * Deletes a space with all that it has, and frees its name and ids. `default` is emptied.
    *

@@ -9,6 +9,7 @@ import { lastingLevel } from '../engine/policy-level.js';
 import { checkNotProvisional } from '../engine/provisional-primary.js';
 import { indeterminate, isIndeterminate, spaceNotFound } from '../engine/refusals.js';
 import { newWrite, writeOf, type Write } from '../engine/store-planner.js';
+import { atOnce, type WritePace } from '../engine/write-pace.js';
 import { newIntent } from './deletion-intent.js';
 import {
   checkForgetFilter,
@@ -55,7 +56,7 @@ export interface ErasureParts {
   /** The level of an ordinary write to a space. */
   readonly levelOf: (space: SpaceId) => AckLevel;
   /** Resolves when the writes have reached the level. Without any, when all earlier ones of the partition have. */
-  readonly commit: (space: SpaceId, writes: readonly Write[], level: AckLevel) => Promise<Durability>;
+  readonly commit: (space: SpaceId, writes: readonly Write[], level: AckLevel, pace?: WritePace) => Promise<Durability>;
   readonly wallClockMs: () => number;
 }
 
@@ -72,7 +73,7 @@ export class Erasure implements ErasureOperations {
     this.#parts = parts;
   }
 
-  async forgetMatching(space: SpaceId, request: ForgetMatchingRequest): Promise<ForgottenStep> {
+  async forgetMatching(space: SpaceId, request: ForgetMatchingRequest, pace?: WritePace): Promise<ForgottenStep> {
     const { confirm, cursor: _, ...filter } = request;
     checkForgetFilter(filter);
     this.#checkWritable(space);
@@ -81,10 +82,10 @@ export class Erasure implements ErasureOperations {
       await Promise.allSettled(this.#parts.waitingStores.of(space));
       await this.#parts.commit(space, [], 'local');
     }
-    return this.#step(space, request, stepMax);
+    return this.#step(space, request, stepMax, pace);
   }
 
-  async #step(space: SpaceId, request: ForgetMatchingRequest, limit: number): Promise<ForgottenStep> {
+  async #step(space: SpaceId, request: ForgetMatchingRequest, limit: number, pace?: WritePace): Promise<ForgottenStep> {
     const { store, commit, commitLog, levelOf, wallClockMs } = this.#parts;
     const { confirm, cursor, ...filter } = request;
     this.#checkWritable(space);
@@ -108,9 +109,9 @@ export class Erasure implements ErasureOperations {
     const pending = this.#parts.locks.firstHeld(locks);
     // That may be the decision of a conflict, which copies a match to an id that this scan has not seen.
     // The next scan comes before the puts that wait too, and is shorter, because several busy keys may never be free at once.
-    if (pending) return pending.then(() => this.#step(space, request, Math.ceil(limit / 2)));
+    if (pending) return pending.then(() => this.#step(space, request, Math.ceil(limit / 2), pace));
     // A step that is repeated finds nothing, but must still wait for the replicas to have the first attempt.
-    return { ...step, durability: await this.#locked(locks, () => commit(space, writes, level)) };
+    return { ...step, durability: await this.#locked(locks, () => commit(space, writes, level, pace)) };
   }
 
   async deleteSpace(space: SpaceId, request: DeleteSpaceRequest = {}): Promise<DeletedSpace> {
@@ -161,7 +162,7 @@ export class Erasure implements ErasureOperations {
   /** Whatever the level of the space is: a lower one could lose the deletion, and a higher one refuse it. */
   #append(space: SpaceId, operation: Operation): Promise<Durability> {
     const { commit, commitLog } = this.#parts;
-    return commit(space, [writeOf(space, operation, [])], commitLog().isReplicated ? 'quorum' : 'local');
+    return commit(space, [writeOf(space, operation, [])], commitLog().isReplicated ? 'quorum' : 'local', atOnce);
   }
 
   #checkWritable(space: SpaceId): void {

@@ -1,5 +1,6 @@
 import { EngramError, type MemoryId, type NodeId, type SpaceId } from '@engram/kernel';
 import type { ClusterMap } from '@engram/placement';
+import { inTimeFor } from '../engine/write-pace.js';
 import { durabilityOf } from '../messages/from-message.js';
 import { filterMessage } from '../messages/to-message.js';
 import { outwaitDoubts } from '../routing/confirmed-reads.js';
@@ -27,6 +28,7 @@ export class RoutedErasure implements ErasureOperations {
     const { engine, requests, router } = context.parts;
     checkForgetFilter(request);
     checkMatchIsKnown(context, request);
+    const pace = inTimeFor(context.caller, {});
     /** The barrier comes before each attempt: a write that arrives after the scan is missed, and a new primary may lack some. */
     const afterBarrier = async (
       primary: NodeId,
@@ -48,7 +50,7 @@ export class RoutedErasure implements ErasureOperations {
         local: () =>
           afterBarrier(engine.nodeId, context.budgetMs(), async () => {
             await outwaitDoubts(context.parts, { space }, router.nowMs() + context.budgetMs() / 2);
-            return this.#noted(await engine.erasure.forgetMatching(space, request));
+            return this.#noted(await engine.erasure.forgetMatching(space, request, pace));
           }),
         remote: (node, deadlineMs) => {
           const endsAtMs = router.nowMs() + deadlineMs;

@@ -342,6 +342,7 @@ describe('a write behind a long text that is being indexed @slow', () => {
     store: (operations) => operations.store(draft),
     batch: (operations) => operations.storeBatch([draft]),
     forget: (operations) => operations.forget(notes, tea),
+    filter: (operations) => operations.erasure.forgetMatching(notes, { tag: 'old', confirm: true }),
     policy: (operations) => operations.setSpacePolicy(notes, {}),
   };
 
@@ -352,9 +353,12 @@ describe('a write behind a long text that is being indexed @slow', () => {
     ['batch', 500, false],
     ['forget', 501, true],
     ['forget', 500, false],
+    ['filter', 501, true],
+    ['filter', 500, false],
     ['policy', 1_000, false],
   ])('%s with %i of 1 000 ms left waits for the index: %s', async (name, remainingMs, waits) => {
     const { at, one, state } = await cluster();
+    await one.store('old', { tags: ['old'] });
     let isIndexed = false;
     const long = one.store('long', { content }).then(() => (isIndexed = true));
     await vi.waitUntil(() => one.ids().includes('long'), { interval: 0, timeout: 60_000 });
@@ -366,6 +370,16 @@ describe('a write behind a long text that is being indexed @slow', () => {
 
     expect(isIndexed).toBe(waits);
     await long;
+  });
+
+  test('the deletion of the space does not wait for it', async () => {
+    const { at, one } = await cluster();
+    const spacesAfterWait = one.store('long', { content }).then(() => one.engine.spaces().map(({ space }) => space));
+    await vi.waitUntil(() => one.ids().includes('long'), { interval: 0, timeout: 60_000 });
+
+    await at('one').erasure.deleteSpace(notes);
+
+    expect(await spacesAfterWait).not.toContain(notes);
   });
 });
 

@@ -34,6 +34,7 @@ import { RequestContext } from './request-context.js';
 import { patterns } from './routed-patterns.js';
 import { recall } from './routed-recall.js';
 import { store, storeBatch, write } from './routed-writes.js';
+import { inTimeFor } from '../engine/write-pace.js';
 
 /** Each operation states how it is answered on this node, and how by another. */
 export class RoutedOperations extends RequestContext implements MemoryOperations {
@@ -42,16 +43,16 @@ export class RoutedOperations extends RequestContext implements MemoryOperations
   }
 
   store(draft: MemoryDraft, options: WriteOptions = {}): Promise<StoreResult> {
-    return store(this, 'store', draft, this.#inTime(options), this.budgetMs());
+    return store(this, 'store', draft, inTimeFor(this.caller, options), this.budgetMs());
   }
 
   storeBatch(drafts: readonly MemoryDraft[], options: WriteOptions = {}): Promise<readonly BatchResult[]> {
-    return storeBatch(this, drafts, this.#inTime(options));
+    return storeBatch(this, drafts, inTimeFor(this.caller, options));
   }
 
   forget(space: SpaceId, id: MemoryId, given: WriteOptions = {}): Promise<ForgetResult> {
     const { engine, requests } = this.parts;
-    const options = this.#inTime(given);
+    const options = inTimeFor(this.caller, given);
     const { idempotencyKey } = options;
     // A forgotten memory stays forgotten, but a key can be put again.
     const idempotent = !isSlot(id) || idempotencyKey !== undefined;
@@ -223,14 +224,6 @@ export class RoutedOperations extends RequestContext implements MemoryOperations
         },
       },
     );
-  }
-
-  /** A write that is durable must not miss its deadline for the index, so it waits for that at most half of its time. */
-  #inTime(options: WriteOptions): WriteOptions {
-    const reserveMs = this.caller.remainingMs() / 2;
-    if (reserveMs === Infinity) return options;
-    // Not a spread, for the reason in `repeatableDraft`.
-    return Object.assign({}, options, { hasTime: () => this.caller.remainingMs() > reserveMs });
   }
 
   /** Lists the spaces in the replicas of another node. */

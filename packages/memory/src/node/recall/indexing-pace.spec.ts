@@ -165,10 +165,10 @@ test('a recall stops waiting for its index at its deadline', async () => {
 
 test('a writer waits for its index while it has time', async () => {
   const store = await storeThatIsBehind();
-  expect(store.indexes.paceWriter(someSpace, () => false)).toBeUndefined();
+  expect(store.indexes.caughtUp(someSpace, () => false)).toBeUndefined();
   expect(store.indexes.caughtUp(someSpace)).toBeDefined();
 
-  await store.indexes.paceWriter(someSpace, () => true);
+  await store.indexes.caughtUp(someSpace, () => true);
 
   expect(store.indexes.caughtUp(someSpace)).toBeUndefined();
 });
@@ -179,7 +179,7 @@ test('a writer without time waits until a full backlog has room @slow', async ()
   store.merge(Array.from({ length: 40 }, (_, at) => stored(memoryWith(`long-${at}`, content))));
   expect(store.indexes.pace.isOverloaded).toBe(true);
 
-  await store.indexes.paceWriter(someSpace, () => false);
+  await store.indexes.caughtUp(someSpace, () => false);
 
   expect(store.indexes.pace.isOverloaded).toBe(false);
   expect(store.indexes.caughtUp(someSpace)).toBeDefined();

@@ -28,15 +28,13 @@ export interface RecallIndexes {
    * @param onBegin Hears the estimated size of each.
    */
   rebuild(roomBytes: number, onBegin?: (bytes: number) => void): Promise<number>;
-  /** Undefined unless the index of the space is behind its writes. @internal */
-  caughtUp(space: SpaceId): Promise<void> | undefined;
   /**
-   * The same for a writer, whose wait keeps turns and recalls short.
+   * Undefined unless the index of the space is behind its writes. A writer that waits for it keeps turns and recalls short.
    *
    * @param hasTime Can end the wait, unless the backlog is full.
    * @internal
    */
-  paceWriter(space: SpaceId, hasTime?: () => boolean): Promise<void> | undefined;
+  caughtUp(space: SpaceId, hasTime?: () => boolean): Promise<void> | undefined;
 }
 
 /** Keeps a store within the RAM of its process. */
@@ -104,15 +102,16 @@ export class StoreIndexes implements RecallIndexes {
     return this.missing === 0 || (this.#spaces.get(space)?.isIndexed ?? true);
   }
 
-  caughtUp(space: SpaceId, goesOn?: () => boolean): Promise<void> | undefined {
+  caughtUp(space: SpaceId, hasTime?: () => boolean): Promise<void> | undefined {
+    return this.waitWhileBehind(space, hasTime && (() => hasTime() || this.#isFull(space)));
+  }
+
+  /** Undefined if there is nothing to wait for. @param goesOn Can end the wait, also for a full backlog. */
+  waitWhileBehind(space: SpaceId, goesOn: (() => boolean) | undefined): Promise<void> | undefined {
     const state = this.#spaces.get(space);
     if (state === undefined || !this.#isBehind(state)) return undefined;
     const isOver = (): boolean => !this.#isBehind(state) || this.#spaces.get(space) !== state || goesOn?.() === false;
     return this.pace.until(isOver);
-  }
-
-  paceWriter(space: SpaceId, hasTime?: () => boolean): Promise<void> | undefined {
-    return this.caughtUp(space, hasTime && (() => hasTime() || this.#isFull(space)));
   }
 
   /** Undefined unless the index of the space was lost with a thread, and is being built again. */

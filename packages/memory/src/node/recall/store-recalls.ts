@@ -185,7 +185,7 @@ export class StoreRecalls {
     const state = spaces.get(search.space);
     state?.index.table?.forReading();
     state?.readTexts();
-    const behind = indexes.caughtUp(search.space, recall.inTime);
+    const behind = indexes.waitWhileBehind(search.space, recall.inTime);
     if (behind === undefined) return this.#searchNow(search, recall);
     return behind.then(() => {
       this.#source.expectOpen();
