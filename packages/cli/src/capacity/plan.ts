@@ -65,8 +65,8 @@ export const measured = {
   /** Processor milliseconds of a write on a node that runs alone, and with three copies on all nodes together. */
   writeAloneMs: 0.15,
   writeThreeCopiesMs: 0.75,
-  /** The same of a request in the mix of keys (`endurance`, `key-mix`; Node 26), the share of puts in it, and its largest cluster. */
-  keyMix: { aloneMs: 0.32, threeCopiesMs: 0.65, putShare: 0.3, nodesMax: 3 },
+  /** The same of a request in the mix of keys (Node 26): in the costliest minute of `endurance`, and in `key-mix`. Then its share of puts, and its largest cluster. */
+  keyMix: { aloneMs: 0.22, threeCopiesMs: 0.65, putShare: 0.3, nodesMax: 3 },
   /** Of a recall by words from a space with so many memories: the mean time of one at a time, as its client sees it. */
   recalls: [
     { memories: 100_000, ms: 0.65 },
