@@ -1,3 +1,3 @@
 import { library } from '../../tools/workspace/tsup.library.mjs';
 
-export default library(['src/index.ts', 'src/core/internal.ts', 'src/core/index.ts']);
+export default library(['src/index.ts', 'src/core/index.ts']);

@@ -65,3 +65,8 @@ export function httpCallers(url: string, load: Requests, count: number, first = 
     }),
   );
 }
+
+/** A batch is answered with success even if some of its items were refused. */
+export function expectAllStored(body: Buffer): void {
+  if (body.includes('"refused"')) throw new Error(`an item was refused: ${body.toString().slice(0, 500)}`);
+}

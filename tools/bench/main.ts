@@ -5,12 +5,8 @@ import { readConversations } from './locomo/dataset.js';
 import { complaintAboutBuild } from './build-check.js';
 import { createCorpus, type Corpus } from './corpus.js';
 import type { Figure } from './figure.js';
-import { measureAgents } from './figures/agents.js';
 import { measureHalfLost, measureRollingRestart } from './figures/availability.js';
-import { measureBalance } from './figures/balance.js';
-import { measureBatch } from './figures/batch.js';
 import { measureBytes } from './figures/bytes.js';
-import { measureClusterWrites } from './figures/cluster-writes.js';
 import { filteredParts, measureFiltered } from './figures/filtered.js';
 import { measureMillion, millionParts } from './figures/million.js';
 import { measureMixed } from './figures/mixed.js';
@@ -19,22 +15,12 @@ import { measureOverhead } from './figures/overhead.js';
 import { measureOverload, overloadParts } from './figures/overload.js';
 import { measurePeers, peerParts } from './figures/peers.js';
 import { measurePatterns } from './figures/patterns.js';
-import { measurePatternsRestart } from './figures/patterns-restart.js';
 import { measureIdempotency } from './figures/idempotency.js';
 import { interfaceParts, measureInterfaces } from './figures/interfaces.js';
 import { keyMixParts, measureKeyMix } from './figures/key-mix.js';
-import { measureLongestTurn } from './figures/longest-turn.js';
-import { measurePurge } from './figures/purge.js';
-import { measurePuts } from './figures/puts.js';
-import { measureRamLimit } from './figures/ram-limit.js';
 import { measureRamPlan } from './figures/ram-plan.js';
-import { measureScatter } from './figures/scatter.js';
 import { measureSearch, searchParts } from './figures/search.js';
-import { measureSearchLibrary } from './figures/search-libraries.js';
-import { measureSpaces } from './figures/spaces.js';
 import { measureStart } from './figures/start.js';
-import { measureStream } from './figures/stream.js';
-import { measureSwimRequests } from './figures/swim-requests.js';
 import { describeMachine, probeMachine } from './machine.js';
 import { programs } from './programs.js';
 import { renderReport, type Report } from './report.js';
@@ -45,36 +31,21 @@ import { fullSizes, quickSizes, shortSizes, withMemories, BenchContext, type Siz
 
 const measurements: Readonly<Record<string, (world: BenchContext, parts: readonly string[]) => Promise<Figure>>> = {
   'key-mix': measureKeyMix,
-  batch: measureBatch,
   idempotency: measureIdempotency,
-  puts: measurePuts,
   interfaces: measureInterfaces,
   mixed: measureMixed,
   start: measureStart,
-  agents: measureAgents,
   bytes: measureBytes,
   million: (world, parts) => inLargeWorld((large) => measureMillion(world, large, parts)),
-  stream: measureStream,
-  balance: measureBalance,
   'rolling-restart': measureRollingRestart,
   'half-lost': measureHalfLost,
-  'cluster-writes': measureClusterWrites,
   overhead: measureOverhead,
   nodes: measureNodes,
-  'longest-turn': measureLongestTurn,
-  purge: measurePurge,
   patterns: measurePatterns,
-  'patterns-restart': measurePatternsRestart,
   text: (world, parts) => measureSearch(world, 'text', parts),
   vectors: (world, parts) => measureSearch(world, 'vectors', parts, values.embeddings),
   filtered: measureFiltered,
-  tantivy: (world) => measureSearchLibrary(world, 'tantivy'),
-  hnswlib: (world) => measureSearchLibrary(world, 'hnswlib', values.embeddings),
-  'ram-limit': measureRamLimit,
   'ram-plan': measureRamPlan,
-  scatter: measureScatter,
-  spaces: measureSpaces,
-  'swim-requests': measureSwimRequests,
   peers: measurePeers,
   overload: (world, parts) => measureOverload(world, parts, values.chart),
 };
@@ -113,8 +84,8 @@ const listOf = (lists: Readonly<Record<string, readonly string[]>>): string =>
 const help = `npm run bench -- [figure ...] [options]
 npm run bench -- program [its options]
 
-Measures Engram, and prints ratios to baselines of the same run. Without a figure it measures all of them, which takes
-about an hour. Run \`npm run build\` first. The last table has everything that has an aim.
+Measures Engram, and prints ratios to baselines of the same run. Without a figure it measures all of them.
+Run \`npm run build\` first. The last table has everything that has an aim.
 
 figures: ${Object.keys(measurements).join(', ')}
 
@@ -126,19 +97,19 @@ ${listOf(groups)}
 
 key-mix compares reads and puts by key with a bare HTTP server and with etcd.
 peers compares writes with etcd and PostgreSQL. text and vectors compare searches with PostgreSQL and pgvector, SQLite FTS5 and LanceDB.
-filtered compares the searches of one user with PostgreSQL. tantivy and hnswlib install those libraries with Python's pip.
+filtered compares the searches of one user with PostgreSQL.
 etcd and PostgreSQL must be on the path. A system that is absent is left out, with a note on how to install it.
 
 --install            installs the npm packages of those systems into .cache/bench-peers, and ends
 --cache DIR          keeps filled systems for later runs; Engram is filled again when its build has changed
 --chart FILE         draws overload:stores and overload:etcd as SVG
---only batch,mixed   the same as naming the figures
+--only bytes,mixed   the same as naming the figures
 --short              fewer and shorter rounds
 --quick              the same with few memories: shows that it works, not how well
 --memories 300000    another size of the space for the searches, mixed, start and bytes
 --json               one document for programs
 --seed TEXT          other generated memories
---embeddings FILE    real embeddings for vectors and hnswlib, from tools/bench/minilm/embed.py --floats
+--embeddings FILE    real embeddings for vectors, from tools/bench/minilm/embed.py --floats
 --corpus DIR         conversations instead of generated memories
 --stale              allows a build that is older than the sources
 

@@ -24,9 +24,6 @@ export interface Servers<Reached extends Backend = Backend> {
 const programs = {
   contender: '../locks/contender.ts',
   site: 'site.ts',
-  chat: 'chat.ts',
-  caller: 'caller.ts',
-  waiter: 'waiter.ts',
   store: '../store/service.ts',
 };
 

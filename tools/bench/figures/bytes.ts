@@ -1,4 +1,4 @@
-/** Figure 5: the size of a stored memory on disk and in memory, compared with its JSON. */
+/** The size of a stored memory on disk and in memory, compared with its JSON. */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Bar, Figure } from '../figure.js';
 import { FILLED_SPACE } from '../filled-node.js';

@@ -3,9 +3,9 @@ import { randomUUID } from 'node:crypto';
 import { request } from 'undici';
 import type { BenchContext } from '../bench-context.js';
 import type { Figure, Finding } from '../figure.js';
+import { expectAllStored } from '../http-load.js';
 import { residentBytes, schedulerSeconds } from '../process-facts.js';
 import { ratioOf, untilIdle } from '../rounds.js';
-import { expectAllStored } from './batch.js';
 
 const AIM = { atMost: 1.3 };
 /** With the usual sizes, a node has then had more than the million keys that it keeps. */

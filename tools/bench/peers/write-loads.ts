@@ -1,9 +1,8 @@
 /** The ways in which clients reach a cluster of Engram or etcd. */
 import { EngramClient } from '@engram/client';
 import type { Corpus } from '../corpus.js';
-import { expectAllStored } from '../figures/batch.js';
 import type { Requests } from '../http-connection.js';
-import { httpCallers } from '../http-load.js';
+import { expectAllStored, httpCallers } from '../http-load.js';
 import { countMemories, recallOnce } from '../node-api.js';
 import { usedSeconds } from '../node-cost.js';
 import type { Caller, Load } from '../rounds.js';

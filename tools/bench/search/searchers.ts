@@ -23,7 +23,7 @@ const CHECKED = 100;
 const QUERIES = 1_000;
 const BATCH = 2_000;
 /** Engram also returns the neighbours in time of a match, which would count as misses. So vectors lie days apart. */
-export const VECTOR_STEP_MS = 2 * 86_400_000;
+const VECTOR_STEP_MS = 2 * 86_400_000;
 
 export interface Workload {
   readonly kind: SearchKind;
