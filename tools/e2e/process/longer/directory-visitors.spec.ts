@@ -153,7 +153,7 @@ test('calls that wait for a suspended holder name its process', async ({ skip })
   expect([await other.run(next), await fresh.run(next)]).toEqual([3, 4]);
 });
 
-test("a job without peers waits for a member's node, in a directory that goes from 0.8.0 to this release and back", async () => {
+test("a job without peers waits for a member's node, in a directory that goes from 0.9.0 to this release and back", async () => {
   const peers = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
   const [key, released] = [Buffer.alloc(32, 7).toString('base64'), { checkout: buildRelease(lastRelease) }];
   const member = (surroundings) => service({ peers, key, listen: peers[0] }, surroundings);

@@ -97,7 +97,7 @@ test('a new disk takes its seat after a script, and the cluster grows to five an
   await expectFullMembers(nodes[0], 3);
 });
 
-test('a cluster of 0.8.0 is upgraded under the load of clients of three releases, one machine with a new disk, and goes back', async () => {
+test('a cluster of 0.9.0 is upgraded under the load of clients of three releases, one machine with a new disk, and goes back', async () => {
   const release = buildRelease(lastRelease);
   const { diskOf, start } = await machines();
   const nodes = [0, 1, 2].map((at) => start(at, { checkout: release }));
@@ -115,22 +115,25 @@ test('a cluster of 0.8.0 is upgraded under the load of clients of three releases
   for (const check of checks) await check();
 });
 
-test('nodes of 0.7.0 serve a client, are refused by a node, and keep their keys through a full stop', async () => {
+test('nodes of 0.8.0 are refused by a client and by a node, and keep their keys through a full stop', async () => {
   const release = buildRelease(refusedRelease);
   const { start } = await machines();
   const nodes = [0, 1, 2].map((at) => start(at, { checkout: release }));
   await ready(...nodes);
-  const client = start();
-  const next = (): Promise<number> => client.run((cluster) => cluster.store().increment('k', 1, { timeoutMs: 60_000 }));
-  expect(await next()).toBe(1);
+  const [client, older] = [start(), start(undefined, { checkout: release })];
+  const next = (caller): Promise<number> =>
+    caller.run((cluster) => cluster.store().increment('k', 1, { timeoutMs: 60_000 }));
+  expect(await next(older)).toBe(1);
+  await expect(next(client)).rejects.toThrow('runs a release before 0.9.0');
 
   await stop(nodes[0]);
   nodes[0] = start(0);
   const waiting = ready(nodes[0]);
-  await expect.poll(nodes[0].output).toMatch(/runs 0.7.0 or earlier.*upgrade to 0.8.0 first, or stop all nodes/);
-  expect(await next()).toBe(2);
+  await expect.poll(nodes[0].output).toMatch(/runs 0.8.0 or earlier.*upgrade to 0.9.0 first, or stop all nodes/);
+  expect(await next(older)).toBe(2);
 
   await Promise.all([stop(nodes[1]), stop(nodes[2])]);
   await Promise.all([waiting, ready(start(1), start(2))]);
-  expect(await next()).toBe(3);
+  await expect.poll(() => client.run(async (cluster) => (await cluster.health()).isReachable)).toBe(true);
+  expect(await next(client)).toBe(3);
 });

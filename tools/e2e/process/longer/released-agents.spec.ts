@@ -1,4 +1,4 @@
-/** A directory that the agents of the last release have filled. */
+/** A directory that the agents of a release have filled. */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,14 +10,17 @@ import { engramCommand, killNodeOfAgents } from '../../harness/server-process.js
 import { buildRelease } from '../../releases/build-release.js';
 import { lastRelease } from '../../releases/releases.js';
 
-test('its sessions open as before, and one correction ends what it has stored twice', async () => {
+/** Release 0.8.0 has stored a fact twice if its sources differed. */
+const releases = [lastRelease, '8b0af0c7'];
+
+test.each(releases)('the sessions of %s open as before, and one correction ends a repeated fact', async (release) => {
   const home = realpathSync(mkdtempSync(join(tmpdir(), 'engram-released-agents-')));
   const data = join(home, 'data');
   onTestFinished(async () => {
     await killNodeOfAgents(data);
     rmSync(home, { recursive: true });
   });
-  const [released, present] = [engramCommand({ checkout: buildRelease(lastRelease) }), engramCommand('build')];
+  const [released, present] = [engramCommand({ checkout: buildRelease(release) }), engramCommand('build')];
   const env = { PATH: process.env.PATH, HOME: home, TZ: 'UTC' };
   const projects = ['shop', 'clinic'];
   for (const name of projects) execFileSync('git', ['init', '--quiet', name], { cwd: home, env });

@@ -1,4 +1,4 @@
-/** Members of the built releases among those of today. Those of 0.8.0 roll to today's code, and older ones are refused. */
+/** Members of the built releases among those of today. Those of 0.9.0 roll to today's code, and those of 0.7.0 are refused. */
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
@@ -8,25 +8,16 @@ import * as swim from '@engram/swim';
 import { simulatedMachine } from '@engram/swim/testing';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { buildRelease } from '../../releases/build-release.js';
-import { lastRelease, refusedRelease } from '../../releases/releases.js';
+import { lastRelease, refusedBySwimAndLog } from '../../releases/releases.js';
 
-/** A build of the package, and how a program gives it its addresses. */
-interface Program {
-  readonly code: typeof swim & { readonly simulatedMachine: typeof simulatedMachine };
-  readonly addresses: (own: string, others: readonly string[]) => { listen: string };
-}
+/** A build of the package. */
+type Program = typeof swim & { readonly simulatedMachine: typeof simulatedMachine };
 
-const byListen: Program['addresses'] = (listen, peers) => ({ listen, peers });
-const byBind: Program['addresses'] = (bind, seeds) => ({ bind, seeds }) as never;
-const spellings = [
-  ['listen and peers', byListen],
-  ['bind and seeds', byBind],
-] as const;
-const today: Program = { code: { ...swim, simulatedMachine }, addresses: byListen };
+const today: Program = { ...swim, simulatedMachine };
 
-async function released(commit: string, addresses = byListen): Promise<Program> {
+async function released(commit: string): Promise<Program> {
   const load = (entry: string) => import(pathToFileURL(join(buildRelease(commit), 'packages/swim/dist', entry)).href);
-  return { code: { ...(await load('index.js')), ...(await load('testing/index.js')) }, addresses };
+  return { ...(await load('index.js')), ...(await load('testing/index.js')) };
 }
 
 /** Where members run. */
@@ -38,10 +29,8 @@ interface Machines {
 function realMachines(): Machines {
   const key = swim.generateKey();
   return {
-    async create({ code, addresses }, name, peers) {
-      // In 0.8.0, the option `key` would select the behaviour of `listen`.
-      const keyring = new code.Keyring(key);
-      const node = await code.createSwim({ cluster: 'mixed', name, ...addresses('127.0.0.1:0', peers), keyring });
+    async create(code, name, peers) {
+      const node = await code.createSwim({ cluster: 'mixed', name, listen: '127.0.0.1:0', peers, key });
       onTestFinished(() => node.close());
       return node;
     },
@@ -54,11 +43,11 @@ function simulatedMachines(): Machines & { readonly world: SimWorld } {
   const world = new SimWorld({ seed: 1 });
   const pass = (ms: number) => runAsync(world, { untilMs: world.nowMs + ms });
   let count = 0;
-  async function create({ code, addresses }: Program, name: string, peers: readonly string[]) {
+  async function create(code: Program, name: string, peers: readonly string[]) {
     let created: Promise<swim.SwimNode> | undefined;
     const boot = (env: SimEnv): object => {
       const machine = { clock: env.clock, machine: code.simulatedMachine(env) };
-      created = code.createSwim({ cluster: 'mixed', name, ...addresses(env.address, peers), ...machine });
+      created = code.createSwim({ cluster: 'mixed', name, listen: env.address, peers, ...machine });
       return {};
     };
     count += 1;
@@ -178,12 +167,12 @@ async function simulate(programs: readonly Program[]) {
   return { world, pass, members };
 }
 
-describe.each(spellings)('members of 0.8.0 with %s', (_, addresses) => {
+describe('members of 0.9.0', () => {
   test.each([
     ['3 on real sockets', 3, realMachines],
     ['40 in a simulation, which need a tree', 40, simulatedMachines],
   ])('roll to today under requests and broadcasts, and lose nothing: %s', async (_, count, machinesOf) => {
-    const old = await released(lastRelease, addresses);
+    const old = await released(lastRelease);
     const cluster = new BusyCluster(machinesOf());
     const names = Array.from({ length: count }, (_, index) => `n${index}`);
     for (const name of names) await cluster.start(old, name);
@@ -210,7 +199,7 @@ describe.each(spellings)('members of 0.8.0 with %s', (_, addresses) => {
     ['repair today’s member', true],
     ['are repaired by today’s member', false],
   ])('%s after a sender has crashed', async (_, isHolderReleased) => {
-    const old = await released(lastRelease, addresses);
+    const old = await released(lastRelease);
     const { world, pass, members } = await simulate(isHolderReleased ? [today, old, today] : [old, today, old]);
     world.network.partition([['m1', 'm2'], ['m3']]);
     await members[0]!.node.broadcast('t', 'last');
@@ -222,7 +211,7 @@ describe.each(spellings)('members of 0.8.0 with %s', (_, addresses) => {
   });
 
   test('get a broadcast as large as a request', async () => {
-    const { pass, members } = await simulate([today, await released(lastRelease, addresses)]);
+    const { pass, members } = await simulate([today, await released(lastRelease)]);
     await members[0]!.node.broadcast('t', 'x'.repeat(262_144));
     await pass(1_000);
     expect(members[1]!.heard.map(({ length }) => length)).toEqual(['n0 '.length + 262_144]);
@@ -230,7 +219,7 @@ describe.each(spellings)('members of 0.8.0 with %s', (_, addresses) => {
 });
 
 describe('a member of 0.7.0', () => {
-  const hint = 'Upgrade all members to 0.8.0 first, or stop all members and start the new release on each.';
+  const hint = 'Upgrade all members to 0.9.0 first, or stop all members and start the new release on each.';
 
   test('makes a join through it fail with its name and the way out, until it is upgraded', async () => {
     const warnings: string[] = [];
@@ -238,11 +227,11 @@ describe('a member of 0.7.0', () => {
     process.on('warning', note);
     onTestFinished(() => void process.off('warning', note));
     const { create } = realMachines();
-    const old = await create(await released(refusedRelease), 'old', []);
+    const old = await create(await released(refusedBySwimAndLog), 'old', []);
     await old.join();
     const node = await create(today, 'new', [old.address]);
 
-    const message = `old at ${old.address} runs a release of @engram/swim before 0.8.0, and this release works only beside 0.8.0 and later`;
+    const message = `old at ${old.address} runs a release of @engram/swim before 0.8.0, and this release works only beside 0.9.0 and later`;
     const refusal = { code: 'precondition_failed', message, hint };
     await expect(node.join()).rejects.toMatchObject(refusal);
     await expect(node.request('old', '')).rejects.toMatchObject(refusal);
@@ -257,7 +246,7 @@ describe('a member of 0.7.0', () => {
   });
 
   test('that joins stays in the view, gets no broadcasts, and holds up neither them nor a leave', async () => {
-    const { pass, members } = await simulate([today, today, await released(refusedRelease)]);
+    const { pass, members } = await simulate([today, today, await released(refusedBySwimAndLog)]);
     const { node } = members[1]!;
     await node.broadcast('t', 'first');
     await pass(1_000);
@@ -271,8 +260,8 @@ describe('a member of 0.7.0', () => {
     expect(members[0]!.node.members.get('n1')?.state).toBe('left');
   });
 
-  test('is refused at the first broadcast if only a member of 0.8.0 has met it, and that one is not', async () => {
-    const { pass, members } = await simulate([await released(lastRelease), await released(refusedRelease), today]);
+  test('is refused at the first broadcast if only a member of 0.9.0 has met it, and that one is not', async () => {
+    const { pass, members } = await simulate([await released(lastRelease), await released(refusedBySwimAndLog), today]);
     const { node } = members[2]!;
     const outcomes = async (): Promise<unknown[]> => {
       const sent = ['n0', 'n1'].map((name) => node.send(name, '').catch((error) => error.hint));
@@ -285,12 +274,12 @@ describe('a member of 0.7.0', () => {
     expect(await outcomes()).toEqual([undefined, hint]);
   });
 
-  test('leaves broadcasts with a member of 0.8.0, which do not disturb today’s member', async () => {
-    const { pass, members } = await simulate([await released(lastRelease), await released(refusedRelease), today]);
+  test('gets no broadcast through a member of 0.9.0, whose own ones arrive', async () => {
+    const { pass, members } = await simulate([await released(lastRelease), await released(refusedBySwimAndLog), today]);
     await members[1]!.node.broadcast('t', 'old');
     await pass(3_000);
     await members[0]!.node.broadcast('t', 'new');
     await pass(1_000);
-    expect(members[2]!.heard).toEqual(['n1 old', 'n0 new']);
+    expect(members[2]!.heard).toEqual(['n0 new']);
   });
 });

@@ -13,8 +13,7 @@ import { lastRelease } from '../../releases/releases.js';
 
 const soon = { timeout: 20_000 };
 
-/** @param spelling The options with which the release gets the name of a replica, and the addresses of all. */
-async function setUp(spelling: readonly [string, string] = ['name', 'peers']) {
+async function setUp() {
   const entry = join(buildRelease(lastRelease), 'packages/replication/dist/index.js');
   const released = (await import(pathToFileURL(entry).href)) as typeof today;
   const directory = mkdtempSync(join(tmpdir(), 'engram-log-'));
@@ -23,9 +22,7 @@ async function setUp(spelling: readonly [string, string] = ['name', 'peers']) {
   const peers = Object.fromEntries([...'abc'].map((name, at) => [name, `127.0.0.1:${ports[at]}`]));
   const key = randomBytes(32).toString('base64');
   async function open(code: 'released' | 'today', name: string, isAlone = false): Promise<today.DurableLog> {
-    const [nameOption, peersOption] = code === 'released' ? spelling : ['name', 'peers'];
-    const membership = { [nameOption]: name, [peersOption]: peers, key };
-    const options = { directory: join(directory, name), ...(!isAlone && membership) };
+    const options = { directory: join(directory, name), ...(!isAlone && { name, peers, key }) };
     const log = await (code === 'released' ? released : today).openLog(options);
     onTestFinished(() => log.close());
     return log;
@@ -39,16 +36,12 @@ async function entriesOf(log: today.DurableLog): Promise<string[]> {
   return entries;
 }
 
-test.for([
-  ['name', 'peers'],
-  ['id', 'replicas'],
-] as const)('replicas with %s and %s are upgraded one at a time under appends, and can go back', async (spelling) => {
-  const { open } = await setUp(spelling);
+test('replicas are upgraded one at a time under appends, and can go back', async () => {
+  const { open } = await setUp();
   const logs = { a: await open('released', 'a'), b: await open('released', 'b'), c: await open('released', 'c') };
   const acknowledged: string[] = [];
   let isWriting = true;
   onTestFinished(() => void (isWriting = false));
-  // With `id` and `replicas`, only the primary takes appends.
   async function keepAppending(): Promise<void> {
     for (let number = 1; isWriting; number++) {
       const primary = Object.values(logs).find((log) => log.status().role === 'primary');

@@ -7,7 +7,7 @@ import * as today from '@engram/replication';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../harness/free-ports.js';
 import { buildRelease } from '../../releases/build-release.js';
-import { lastRelease, refusedRelease } from '../../releases/releases.js';
+import { lastRelease, refusedBySwimAndLog } from '../../releases/releases.js';
 
 type Name = 'a' | 'b' | 'c';
 type Open = (options: today.DurableLogOptions) => Promise<today.DurableLog>;
@@ -17,8 +17,7 @@ function load(commit: string): Promise<{ openLog: Open }> {
 }
 
 const released = await load(lastRelease);
-const refused = await load(refusedRelease);
-const withId: Open = ({ name, peers, ...rest }) => released.openLog({ ...rest, id: name, replicas: peers } as never);
+const refused = await load(refusedBySwimAndLog);
 const soon = { timeout: 20_000 };
 
 /** Three replicas of a release. `a` is the primary, and all have the entry `old`. */
@@ -48,10 +47,9 @@ async function take(log: today.DurableLog, count: number): Promise<string[]> {
   return texts;
 }
 
-describe.each([
-  ['name and peers', released.openLog],
-  ['id and replicas', withId],
-])('beside the last release with %s', (_, openReleased) => {
+describe('beside the last release', () => {
+  const openReleased = released.openLog;
+
   test('a replica forwards, reads and trims, and can go back to the release', async () => {
     const { logs, restart, settle } = await releasedLog(openReleased);
     await restart('b', today.openLog);
@@ -96,7 +94,7 @@ test('a replica of an older release is refused, and both ends name the way out',
   const { logs, restart, settle } = await releasedLog(refused.openLog);
   const problemOf = (at: Name, other: Name) => logs[at].status().peers.find(({ name }) => name === other)!.problem;
   const refusalOf = (name: Name): string =>
-    `replica ${name} runs a release before 0.8.0; upgrade all replicas to 0.8.0 first, or stop all and start the new release on each`;
+    `replica ${name} runs a release before 0.8.0; upgrade all replicas to 0.9.0 first, or stop all and start the new release on each`;
   await restart('b', today.openLog);
 
   for (const other of ['a', 'c'] as const) await expect.poll(() => problemOf('b', other), soon).toBe(refusalOf(other));

@@ -7,7 +7,7 @@ import * as types from '@engram/conflict';
 import * as today from '@engram/gossip';
 import { expect, onTestFinished, test } from 'vitest';
 import { buildRelease } from '../../releases/build-release.js';
-import { lastRelease, refusedByMaps } from '../../releases/releases.js';
+import { lastRelease, refusedRelease } from '../../releases/releases.js';
 
 /** Opens maps of sets with today's code, or with that of the last release. */
 async function openSets(code: 'today' | 'released', options: today.SharedMapOptions = {}) {
@@ -55,7 +55,7 @@ const load = (commit: string): Promise<typeof today> =>
   import(pathToFileURL(join(buildRelease(commit), 'packages/gossip/dist/index.js')).href);
 
 const refusal =
-  'it runs a release before 0.8.0; upgrade all processes to 0.8.0 first, or stop all and start the new release on each';
+  'it runs a release before 0.9.0; upgrade all processes to 0.9.0 first, or stop all and start the new release on each';
 
 function closedAtEnd<Open extends { close(): Promise<void> }>(map: Open): Open {
   onTestFinished(() => map.close());
@@ -86,7 +86,7 @@ test('a file of the last release opens, and its map synchronizes with one of tha
 });
 
 test('no kind of map opens from a peer of an older release, and the error names the way out', async () => {
-  const old = closedAtEnd(await (await load(refusedByMaps)).openSharedMap(Math.max));
+  const old = closedAtEnd(await (await load(refusedRelease)).openSharedMap(Math.max));
   old.set('key', 1);
   const peers = [old.address];
   const error = {
@@ -99,7 +99,7 @@ test('no kind of map opens from a peer of an older release, and the error names 
 });
 
 test('a map that copies another peer reports the one of an older release', async () => {
-  const old = closedAtEnd(await (await load(refusedByMaps)).openSharedMap(Math.max));
+  const old = closedAtEnd(await (await load(refusedRelease)).openSharedMap(Math.max));
   const source = closedAtEnd(await today.openSharedMap(Math.max));
   source.set('key', 1);
   const map = closedAtEnd(await today.openSharedMap(Math.max, { peers: [old.address, source.address] }));

@@ -1,4 +1,4 @@
-/** Socket.IO between clients of 0.8.0 and of today, on nodes that roll from 0.8.0 to today. */
+/** Socket.IO between clients of 0.9.0 and of today, on nodes that roll from 0.9.0 to today. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -16,7 +16,7 @@ const today = { openCluster, socketIoAdapter };
 const patiently = { timeout: 60_000 };
 const ignore = (): void => undefined;
 
-test('servers of Socket.IO on 0.8.0 and on today hear each other once and in order, while the nodes are upgraded', async () => {
+test('servers of Socket.IO on 0.9.0 and on today hear each other once and in order, while the nodes are upgraded', async () => {
   const dist = join(buildRelease(lastRelease), 'packages/cluster/dist');
   const load = (file: string): Promise<typeof today> => import(pathToFileURL(join(dist, file)).href);
   const released = { ...(await load('index.js')), ...(await load('adapters/socket-io.js')) };

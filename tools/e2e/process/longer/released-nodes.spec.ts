@@ -1,4 +1,4 @@
-/** Servers of the built release 0.7.0, which today's build refuses. */
+/** Servers of the built release 0.8.0, which today's build refuses. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,9 +9,9 @@ import { buildRelease } from '../../releases/build-release.js';
 import { refusedRelease } from '../../releases/releases.js';
 
 const patiently = { timeout: 60_000, interval: 250 };
-const wayOut = 'upgrade to 0.8.0 first, or stop all nodes and start the new release on each';
+const wayOut = 'upgrade to 0.9.0 first, or stop all nodes and start the new release on each';
 
-test('a node of 0.7.0 is refused by name, no second cluster is founded, and a full stop upgrades with every memory', async () => {
+test('a node of 0.8.0 is refused by name, no second cluster is founded, and a full stop upgrades with every memory', async () => {
   const released = { checkout: buildRelease(refusedRelease) };
   const directory = mkdtempSync(join(tmpdir(), 'engram-released-nodes-'));
   const cluster = new ClusterProcesses(directory);
@@ -60,9 +60,9 @@ test('a node of 0.7.0 is refused by name, no second cluster is founded, and a fu
   const [upgraded, empty] = await Promise.all([start(0, 'build'), start(3, 'build', 1)]);
   for (const node of [upgraded, empty]) {
     for (const name of ['n2', 'n3'])
-      await expect.poll(() => ask(node, '/readyz'), patiently).toContain(`${name} runs 0.7.0`);
+      await expect.poll(() => ask(node, '/readyz'), patiently).toContain(`${name} runs 0.8.0`);
     expect(await ask(node, '/health')).toContain(wayOut);
-    expect(node.output()).toMatch(new RegExp(`n2 runs 0.7.0.*${wayOut}`));
+    expect(node.output()).toMatch(new RegExp(`n2 runs 0.8.0.*${wayOut}`));
   }
   await write(nodes[1]);
   expect([undefined, clusterId]).toContain((await viewOf(empty)).cluster_id);
@@ -74,7 +74,7 @@ test('a node of 0.7.0 is refused by name, no second cluster is founded, and a fu
   // An old node that joins now gets no replica.
   rmSync(empty.dataDirectory, { recursive: true });
   const late = await start(3, released);
-  await expect.poll(() => ask(restarted[0], '/health'), patiently).toContain('n4 runs 0.7.0');
+  await expect.poll(() => ask(restarted[0], '/health'), patiently).toContain('n4 runs 0.8.0');
   await expect.poll(late.output, patiently).toContain(wayOut);
   await write(restarted[0]);
   for (const node of restarted) {

@@ -1,4 +1,4 @@
-/** Members of the built release 0.8.0 among those of today, on a simulated network with blocked links and ports. */
+/** Members of the built release 0.9.0 among those of today, on a simulated network with blocked links and ports. */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, test } from 'vitest';
@@ -12,17 +12,10 @@ async function load(commit: string) {
   return { ...(await from('index.js')), ...(await from('testing/index.js')) };
 }
 
-describe.each([
-  ['listen and peers', (options: object) => options],
-  [
-    'bind and seeds',
-    ({ listen, peers, ...rest }: Record<string, unknown>) => ({ ...rest, bind: listen, seeds: peers }),
-  ],
-])('beside members of 0.8.0 with %s', (_, spell) => {
+describe('beside members of 0.9.0', () => {
   /** n0 and n1 run today's code, and n2 to n5 the release. */
   async function mixed() {
-    const { createSwim, simulatedMachine } = await load(lastRelease);
-    const release = { simulatedMachine, createSwim: (options: Record<string, unknown>) => createSwim(spell(options)) };
+    const release = await load(lastRelease);
     const sim = await RouteWorld.start(2);
     for (let count = 0; count < 4; count++) await sim.add(release);
     await sim.run(3_000);

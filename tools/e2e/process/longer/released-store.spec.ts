@@ -1,4 +1,4 @@
-/** Library nodes with a store go from the built releases 0.8.0 and 0.7.0 to today's code. */
+/** Library nodes with a store go from the built releases 0.9.0 and 0.8.0 to today's code. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -91,7 +91,7 @@ async function servicesOf(released) {
   return { services, errors, open, start, write, replace, expectWhole, expectTicksOnce };
 }
 
-test('keys, counts, sessions and ticks last while nodes of 0.8.0 are replaced under writes, and one goes back', {
+test('keys, counts, sessions and ticks last while nodes of 0.9.0 are replaced under writes, and one goes back', {
   timeout: 300_000,
 }, async () => {
   const released = await load(lastRelease);
@@ -103,7 +103,7 @@ test('keys, counts, sessions and ticks last while nodes of 0.8.0 are replaced un
   expect(errors.join()).not.toContain('refuses nodes');
 });
 
-test('nodes of 0.7.0 are refused with the way out, and a full stop keeps everything', {
+test('nodes of 0.8.0 are refused with the way out, and a full stop keeps everything', {
   timeout: 300_000,
 }, async () => {
   const { services, errors, open, start, write, expectWhole, expectTicksOnce } = await servicesOf(
@@ -114,7 +114,7 @@ test('nodes of 0.7.0 are refused with the way out, and a full stop keeps everyth
   const refusing = await open(today, 0);
   await expect
     .poll(() => errors.join(), { timeout: 60_000 })
-    .toMatch(/n1 runs 0.7.0 or earlier.*upgrade to 0.8.0 first, or stop all nodes/);
+    .toMatch(/n1 runs 0.8.0 or earlier.*upgrade to 0.9.0 first, or stop all nodes/);
   await write(services[1]);
 
   await Promise.all([refusing, services[1].node, services[2].node].map((node) => node.close()));
