@@ -6,6 +6,7 @@ export default library(
     'src/internal.ts',
     'src/node/index.ts',
     'src/sim/index.ts',
+    'src/sim/lasting-conditions.ts',
     'src/realms.ts',
     'src/defaults.ts',
     'src/in-flight.ts',

@@ -2,7 +2,7 @@
  * Measures how many events per second a simulated world handles with a minimal core: in each period every node sends
  * 100 bytes to a random node and receives 100 bytes back. Uses one core of the machine.
  *
- *     npx tsx --conditions=@engram/source packages/kernel/test/sim-speed.ts
+ *     node tools/run.mjs packages/kernel/test/sim-speed.ts
  */
 import { Driver, plusMs, type Core, type Instant, type Random, type Wake } from '../src/index.js';
 import { SimWorld } from '../src/sim/index.js';

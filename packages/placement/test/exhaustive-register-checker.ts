@@ -1,4 +1,4 @@
-import type { RegisterOperation } from './register-checker.js';
+import type { RegisterOperation } from '../../../tools/testing/register-checker.js';
 
 /**
  * Returns true if a history of one compare-and-set register is linearizable. It tries every order that real time

@@ -31,7 +31,7 @@ import {
   type ProposerEffect,
   type ProposerEvent,
 } from '../src/core/proposer.js';
-import { registerViolation, type RegisterOperation } from './register-checker.js';
+import { registerViolation, type RegisterOperation } from '../../../tools/testing/register-checker.js';
 
 /** Planted bugs. The checker must find each of them. */
 export const registerBugs = [

@@ -18,6 +18,9 @@ export { printable, printableIfText } from './printable.js';
 export { jsonSafe } from '../json-safe.js';
 export { lengthenShortTurns, LongWork, nextTurn, turnForShortWork } from './long-work.js';
 export { checkSignal, onAbort, signalOf } from './caller-signal.js';
+export { droppedLinesMessage, LogOutput, processLogOutput, stopBlocking } from './output/log-output.js';
+export { ResultOutput } from './output/result-output.js';
+export { emitWarning, ignoreErrorsOfStderr, printOrDrop } from './output/warnings.js';
 export { warnOnce } from './warn-once.js';
 export { requireInstalled, resolveInstalled, withGlobalRequire } from './installed.js';
 export { createHost, partsOf, resolveHost, type HostParts } from './service-host.js';
@@ -26,7 +29,7 @@ export type { AppendedFile, MapDisk } from './map-disk.js';
 export { withAnySignal } from './any-signal.js';
 export { isOutOfMemory, outOfMemory } from './system/out-of-memory.js';
 export { diskSpace, type DiskSpace } from './system/disk-space.js';
-export { isBrokenPipe, isDiskFull } from './system/error-codes.js';
+export { descriptorsHint, isBrokenPipe, isDiskFull, isOutOfDescriptors } from './system/error-codes.js';
 export {
   fileIdentity,
   isOpenToOthers,

@@ -1,6 +1,7 @@
 import { backoffMs } from '../timing.js';
 import { codes, type SimContext } from './context.js';
 import type { Address, SimStream, StreamClosed, StreamHandlers } from './env.js';
+import type { FirewallRule } from './firewall.js';
 import type { ProcessInstance } from './process-instance.js';
 import type { Link } from './link.js';
 import type { Machine } from './machine.js';
@@ -94,9 +95,10 @@ export class SimSocket implements SimStream {
     const target = network.machineAt(to);
     const link = network.linkBetween(machine, target ?? machine);
     // All three are always drawn, so that a change of one option does not shift later draws.
-    const refuse = link.streamChance(link.options.streamRefuse);
+    const isRefusedByLink = link.streamChance(link.options.streamRefuse);
     const hang = link.streamChance(link.options.streamHang);
     const loseReply = link.streamChance(link.options.streamLoseReply);
+    const refuse = isRefusedByLink || network.ruleAgainst('connect', machine, target ?? machine, to)?.refuses === true;
     const end = new SimSocket(
       network.nextStreamId(),
       to,
@@ -333,13 +335,20 @@ export class SimSocket implements SimStream {
       const lost = link.streamChance(link.options.loss);
       const delayUs = link.streamDelayUs();
       const hung = this.#verdict.hang && segment.kind !== 'syn' && segment.kind !== 'syn-ack';
-      if (lost || hung || link.options.blocked) return false;
+      const rule = this.#ruleAgainst(segment.kind, target);
+      const isDropped = rule !== undefined && !(segment.kind === 'syn' && this.#verdict.refuse);
+      if (lost || hung || isDropped || link.options.blocked) return false;
       at = link.enqueue(segment.bytes.length, timeline.now) + delayUs;
     }
     this.#lastArrival = Math.max(at, this.#lastArrival + 1);
     segment.target = target;
     timeline.schedule(segment, this.#lastArrival, this.machine.ties);
     return true;
+  }
+
+  #ruleAgainst(kind: SegmentKind, target: Machine): FirewallRule | undefined {
+    if (!this.#connecting) return this.#network.ruleAgainst('reply', this.machine, target, this.other!.peer);
+    return this.#network.ruleAgainst(kind === 'syn' ? 'connect' : 'request', this.machine, target, this.peer);
   }
 
   #stall(segment: Segment): void {
@@ -369,7 +378,7 @@ export class SimSocket implements SimStream {
     if (other.machine !== this.machine) {
       const link = this.#network.linkBetween(this.machine, other.machine);
       const delayUs = link.streamDelayUs();
-      if (link.options.blocked || this.#verdict.hang) return;
+      if (link.options.blocked || this.#verdict.hang || this.#ruleAgainst('rst', other.machine)) return;
       at = timeline.now + delayUs;
     }
     const segment = new Segment(this, this.machine.address, 'rst', nothing, 0);

@@ -5,6 +5,7 @@ import { isBytes } from '../realms.js';
 import { codes, type SimContext } from './context.js';
 import type { Address } from './env.js';
 import type { NodePattern } from './faults.js';
+import { ruleAgainst, type FirewallRule, type PacketKind } from './firewall.js';
 import { Link, type DropReason, type DeliveryOutcome } from './link.js';
 import type { LinkOptions } from './link-options.js';
 import { LinkRules } from './link-rules.js';
@@ -50,6 +51,7 @@ export class Network implements SimNetwork {
   /** Reused for every datagram. */
   readonly #fate: DeliveryOutcome = { dropped: undefined, arrivesAt: 0, duplicateArrivesAt: 0, corrupted: false };
   readonly #dropped = noDrops();
+  #firewall: readonly FirewallRule[] = [];
   #streams = 0;
   #sent = 0;
   #duplicated = 0;
@@ -111,7 +113,18 @@ export class Network implements SimNetwork {
     };
   }
 
+  setFirewall(rules: readonly FirewallRule[]): void {
+    this.#firewall = rules;
+    this.#changed('firewall', JSON.stringify(rules));
+  }
+
   // Called by machines and connections.
+
+  /** The rule of the firewall that stops a packet between two machines. */
+  ruleAgainst(kind: PacketKind, from: Machine, to: Machine, address: Address): FirewallRule | undefined {
+    if (this.#firewall.length === 0 || from === to) return undefined;
+    return ruleAgainst(this.#firewall, kind, from.id, to.id, address);
+  }
 
   machineAt(address: Address): Machine | undefined {
     return this.#owners.get(address);
@@ -159,6 +172,7 @@ export class Network implements SimNetwork {
     const now = this.#context.timeline.now;
     const bytes = copyOf(payload);
     if (target === from) return this.#fly(from, source, to, bytes, now + loopbackUs, from.ties);
+    if (this.ruleAgainst('datagram', from, target, to)) return this.#drop('blocked', from, to, bytes.length);
     const link = this.linkBetween(from, target);
     const fate = this.#fate;
     link.planDelivery(bytes.length, now, fate);

@@ -4,7 +4,7 @@ import { instant, parseNodeId, Random } from '@engram/kernel';
 import { wake } from '@engram/kernel/internal/core';
 import { cases, seeds, someOf } from '../../../../tools/testing/test-tier.js';
 import { isLinearizable } from '../../test/exhaustive-register-checker.js';
-import { registerViolation, type RegisterOperation } from '../../test/register-checker.js';
+import { registerViolation, type RegisterOperation } from '../../../../tools/testing/register-checker.js';
 import { registerBugs, runRegister, type RegisterBug } from '../../test/register-world.js';
 import { bytesCodec } from '../../test/bytes-codec.js';
 import { Acceptor } from './acceptor.js';

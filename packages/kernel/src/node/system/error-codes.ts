@@ -15,6 +15,15 @@ export function isDiskFull(error: unknown): boolean {
   return code === ENOSPC || code === EDQUOT || errno === -EDQUOT;
 }
 
+/** Whether an error says that the process, or the whole machine, has no file descriptor left. Nothing was opened. */
+export function isOutOfDescriptors(error: unknown): boolean {
+  const { code } = (error ?? {}) as { code?: unknown };
+  return code === 'EMFILE' || code === 'ENFILE';
+}
+
+export const descriptorsHint =
+  'Try again. If this recurs, raise the limit of open files (`ulimit -n`), or look for a leak of files or sockets.';
+
 /** Whether a write failed because the reader has closed the pipe. Windows may call that the end of the file. */
 export function isBrokenPipe({ code }: NodeJS.ErrnoException): boolean {
   return code === 'EPIPE' || (process.platform === 'win32' && code === 'EOF');

@@ -9,6 +9,7 @@ import { open, readdir, unlink } from 'node:fs/promises';
 import { connect, createServer } from 'node:net';
 import { basename, dirname, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { isOutOfDescriptors } from './error-codes.js';
 
 /** Contenders that start together may all give way, so each tries again after a random pause. */
 const attemptsMax = 6;
@@ -79,6 +80,7 @@ async function isListening(directory: string, name: string): Promise<boolean> {
     await once(socket, 'connect');
     return true;
   } catch (error) {
+    if (isOutOfDescriptors(error)) throw error;
     // Any other error, such as the full backlog of a paused process, does not prove that the process has ended.
     return !['ECONNREFUSED', 'ENOENT'].includes((error as NodeJS.ErrnoException).code ?? '');
   } finally {

@@ -46,6 +46,16 @@ async function kill(child: ChildProcess): Promise<void> {
 }
 
 describe.skipIf(process.platform !== 'linux')('on Linux', { meta: { skipReason: 'this is not Linux' } }, () => {
+  test('a process with few descriptors hears of that, and neither takes a held lock nor misses a free one', async () => {
+    const program = resolve(import.meta.dirname, '../../../test/lock-with-few-descriptors.ts');
+    const limited = ['-c', 'ulimit -n 256; exec "$@"', 'sh', process.execPath, ...process.execArgv, program, file];
+    const outcomes = (): string => spawnSync('sh', limited, { encoding: 'utf8' }).stdout.trim();
+
+    expect(outcomes()).toBe('EMFILE,locked');
+    await start('with flock');
+    expect(outcomes()).toBe('EMFILE,data_directory_locked');
+  });
+
   test.each(['with flock', 'without flock'])(
     'a container %s keeps the lock while it is paused, and loses it when it is killed',
     async (image) => {

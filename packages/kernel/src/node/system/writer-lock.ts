@@ -5,6 +5,7 @@ import { existsSync } from 'node:fs';
 import { readFile, type FileHandle } from 'node:fs/promises';
 import { EngramError } from '../../errors.js';
 import { guardOf, lockedFileAt, type DirectoryGuard } from './directory-guard.js';
+import { isOutOfDescriptors } from './error-codes.js';
 import { giveToOwnerOfDirectory, isRoot } from './file-owner.js';
 import { fileIdentity } from './files.js';
 import { openLocked, openLockFile } from './lock.js';
@@ -89,7 +90,8 @@ async function flock({ fd }: FileHandle): Promise<'locked' | 'held' | 'unavailab
     const [status] = (await once(child, 'close')) as [number | null];
     // BusyBox exits with 1 after any failure, and is silent only about a lock that is held.
     return status === 0 ? 'locked' : status === 1 && !hasComplained ? 'held' : 'unavailable';
-  } catch {
+  } catch (error) {
+    if (isOutOfDescriptors(error)) throw error;
     return 'unavailable';
   }
 }
@@ -118,7 +120,10 @@ async function lockWithoutFlock(
 
 /** A note with another place is void: the machine has restarted since, or the file is a copy. */
 async function placeOf(handle: FileHandle): Promise<string> {
-  const boot = await readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch(() => '');
+  const boot = await readFile('/proc/sys/kernel/random/boot_id', 'utf8').catch((error: unknown) => {
+    if (isOutOfDescriptors(error)) throw error;
+    return '';
+  });
   return `${boot.trim()} ${fileIdentity(await handle.stat({ bigint: true }))}`;
 }
 
