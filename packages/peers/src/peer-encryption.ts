@@ -23,8 +23,6 @@ export interface PeerEncryption {
   start(connection: ByteStream, psk: Buffer, role: PeerStatement['by']): ByteStream;
   /** Called when a peer has proved its key, and with it whether it encrypts. Throws to refuse the peer. */
   negotiated(peer: NodeId, connection: ByteStream, isEncrypted: boolean): void;
-  /** Closes the plain connections, and refuses peers that do not encrypt from now on. */
-  enforce(): void;
 }
 
 /** A nonce without an offer is in base64url, which has no colon. */

@@ -1,5 +1,5 @@
 /**
- * Measures the effect of group commit on this machine: `npx tsx --conditions=@engram/source
+ * Measures the effect of group commit on this machine: `node tools/run.mjs
  * packages/replication/test/group-commit.bench.ts`. It also prints the cost of a sync alone, for a growing file and
  * for a preallocated one.
  */

@@ -9,7 +9,7 @@
  */
 import { EngramError, OptionsError } from '@engram/kernel';
 import { checkOptions, describeValue, wrongArgument } from '@engram/kernel/internal/core';
-import { partsOf } from '@engram/kernel/internal/node';
+import { emitWarning, partsOf, printOrDrop } from '@engram/kernel/internal/node';
 import type { Adapter } from 'socket.io-adapter';
 import type { AdapterBus, AdapterSwim } from './socket-io/bus.js';
 import type { Loss } from './socket-io/loss-watch.js';
@@ -41,7 +41,10 @@ export function socketIoAdapter(
       `socketIoAdapter takes the result of openCluster, the node that createSwim resolves with, or node.swim of a cluster node, not ${describeValue(node)}`,
     );
   checkOptions('socketIoAdapter', options, { topic: true, onError: true });
-  const { topic = 'socket.io', onError = (error) => console.error('The Socket.IO adapter:', error) } = options;
+  const {
+    topic = 'socket.io',
+    onError = (error) => printOrDrop(() => console.error('The Socket.IO adapter:', error)),
+  } = options;
   if (typeof onError !== 'function')
     throw new OptionsError('onError', `must be a function, not ${describeValue(onError)}`);
   const swim: AdapterBus = 'busOf' in node ? (node.busOf(topic) as AdapterBus) : node;
@@ -62,7 +65,7 @@ export function socketIoAdapter(
         onError,
       });
       if (namespace.server._opts?.connectionStateRecovery)
-        process.emitWarning(
+        emitWarning(
           'socketIoAdapter does not support connectionStateRecovery: a client that reconnects gets a new session. Remove the option, and send such a client its state.',
           { code: 'ENGRAM_IGNORED_OPTION' },
         );

@@ -8,7 +8,7 @@ type Metadata = { role: string; padding: string };
 const isWorker: QueryOptions<Metadata>['filter'] = ({ metadata }) => metadata?.role === 'worker';
 
 /** `web`, `w1` and `w2` have metadata that is too large for gossip. `asker` has just joined them, and has none of it yet. */
-async function justJoined() {
+async function justJoined(answer = (name: string): string | Promise<string> => name) {
   const world = new SimWorld({ seed: 1 });
   const run = (ms: number, until?: () => boolean) =>
     runAsync(world, { untilMs: world.nowMs + ms, ...(until && { until }) });
@@ -25,7 +25,7 @@ async function justJoined() {
       clock: env.clock,
       machine: simulatedMachine(env),
     });
-    node.handle(() => name);
+    node.handle(() => answer(name));
     await node.join();
     nodes.set(name, node);
   };
@@ -50,6 +50,15 @@ async function justJoined() {
 test('a filter gets the metadata that was pending when the query began', async () => {
   const { answers, failed } = await (await justJoined()).ask({ filter: isWorker });
   expect([[...answers.keys()].sort(), failed.size]).toEqual([['w1', 'w2'], 0]);
+});
+
+test('a member whose metadata came late has only the rest of the timeout for its answer', async () => {
+  const waitedMs = (await (await justJoined()).ask({ filter: isWorker })).tookMs;
+  expect(waitedMs).toBeGreaterThan(20);
+  const { ask } = await justJoined(() => new Promise(() => {}));
+  const { failed, tookMs } = await ask({ filter: isWorker, timeoutMs: 5_000 });
+  expect([...failed.keys()].sort()).toEqual(['w1', 'w2']);
+  expect(tookMs).toBeLessThanOrEqual(5_001);
 });
 
 test('a query without a filter waits for no metadata', async () => {

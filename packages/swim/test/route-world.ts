@@ -1,6 +1,6 @@
 import { plusMs } from '@engram/kernel';
 import { runAsync } from '@engram/kernel/node';
-import { SimWorld, type SimEnv } from '@engram/kernel/sim';
+import { SimWorld, type SimEnv, type SimNode } from '@engram/kernel/sim';
 import {
   createSwim,
   type BlockedEvent,
@@ -27,6 +27,8 @@ export class RouteWorld {
   /** Each run of a handler and each message, as `from > to: text`. */
   readonly received: string[] = [];
   readonly warnings: (BlockedEvent & { readonly at: string })[] = [];
+  onBroadcast: (from: string, to: string) => void = () => undefined;
+  readonly #machines = new Map<string, SimNode>();
   readonly #preset: SwimPreset;
   #count = 0;
 
@@ -50,8 +52,18 @@ export class RouteWorld {
       void this.#boot(name, env, release, more);
       return {};
     };
-    this.world.addNode(name, boot, { address });
+    this.#machines.set(name, this.world.addNode(name, boot, { address }));
     await this.run(50);
+  }
+
+  kill(name: string): void {
+    this.#machines.get(name)!.kill('process');
+    this.nodes.delete(name);
+  }
+
+  restart(name: string): void {
+    this.kill(name);
+    this.#machines.get(name)!.restart();
   }
 
   node(name: string): SwimNode {
@@ -120,6 +132,7 @@ export class RouteWorld {
       });
     node.handle(slowly, { topic: 'slow' });
     node.on('message', ({ from, bytes }) => note(from, bytes));
+    node.on('broadcast', ({ from }) => this.onBroadcast(from, name));
     if (release === today) node.on('blocked', (event) => this.warnings.push({ ...event, at: name }));
     await node.join().catch(() => undefined);
   }

@@ -1,3 +1,4 @@
+import { rulesOf, setFirewall } from '@engram/kernel/internal/lasting-conditions';
 import { describe, expect, test } from 'vitest';
 import { someOf } from '../../../tools/testing/test-tier.js';
 import { RouteWorld } from './route-world.js';
@@ -282,4 +283,29 @@ describe('the warning', () => {
     await sim.run(60_000);
     expect(told(sim)).toEqual(['n0 TCP 7946', 'n1 TCP 7946']);
   });
+});
+
+test('a node that receives no packets stops listing members that have crashed, before its failure detector does', async () => {
+  const sim = await RouteWorld.start(6);
+  setFirewall(sim.world, rulesOf({ kind: 'deaf', node: 'n0' }));
+  const crashed = ['n1', 'n2', 'n3', 'n4', 'n5'];
+  for (const name of crashed) sim.kill(name);
+  for (const name of crashed)
+    void sim
+      .node('n0')
+      .request(name, '')
+      .catch(() => undefined);
+  await sim.run(20_000);
+  expect(sim.reachable('n0')).toEqual(['n0']);
+  expect(sim.node('n0').members.all.filter(({ unreachable }) => unreachable)).not.toEqual([]);
+});
+
+test('a node that receives no packets learns of a restart from its first call', async () => {
+  const sim = await RouteWorld.start(3);
+  setFirewall(sim.world, rulesOf({ kind: 'deaf', node: 'n0' }));
+  sim.restart('n1');
+  await sim.run(1_000);
+  expect(await sim.ask('n0', 'n1', 900)).toMatchObject({ message: 'another process has taken the place of n1' });
+  await sim.run(100);
+  expect(await sim.ask('n0', 'n1', 900)).toBe('n1');
 });

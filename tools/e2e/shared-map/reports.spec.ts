@@ -70,42 +70,32 @@ test('a peer that has yet to tell its clock is not blamed for the time of the ma
   expect([right.reports, fast.reports]).toEqual([ofClocks, ofClocks]);
 });
 
-/** Each process goes by its own clock, as beside release 0.8.0. */
+test('a map does not open from a peer that offers no clock, and opens from one that does', async () => {
+  const world = new World(1, 2);
+  await (await open(world, 0)).count();
+  world.olderProcess = 0;
+  await expect(open(world, 1)).rejects.toMatchObject({
+    code: 'precondition_failed',
+    message: expect.stringContaining('upgrade all processes to 0.9.0 first'),
+  });
+  world.olderProcess = undefined;
+  expect((await open(world, 1)).map.get('hits')!.value).toBe(1);
+});
+
+test('an open map reports once a peer that offers no clock', async () => {
+  const world = new World(1, 2);
+  world.olderProcess = 1;
+  const [today, older] = [await open(world, 0), await open(world, 1)];
+  for (let round = 0; round < 10; round++) await older.count();
+  expect([today.reports, older.reports]).toEqual([[expect.stringContaining('a release before 0.9.0')], []]);
+});
+
+/** Each process goes by its own clock, as it does until a peer has answered. */
 function worldOfOwnClocks(count: number): World {
   const world = new World(1, count);
   world.hidesClocks = true;
   return world;
 }
-
-test.each([
-  [120_000, 60_000, true],
-  [800, 400, true],
-  [0, 5, false],
-  [300, 60_000, false],
-])(
-  'a clock is %i ms behind, and writes keys that last %i ms: both sides report it once, %s',
-  async (behindMs, ttlMs, isReported) => {
-    const world = worldOfOwnClocks(2);
-    world.machines[1]!.clockAheadMs = -behindMs;
-    const [right, slow] = [await open(world, 0), await open(world, 1)];
-    for (let round = 0; round < 12; round++) await slow.count({ ttlMs });
-    expect([right.reports, slow.reports]).toEqual(
-      ['ms behind', 'ms ahead'].map((words) => (isReported ? [expect.stringContaining(words)] : [])),
-    );
-  },
-);
-
-test('maps without a merge report clocks that make a key expire on arrival', async () => {
-  const world = worldOfOwnClocks(2);
-  world.machines[1]!.clockAheadMs = 60_000;
-  const reasons: string[] = [];
-  const slow = await world.settle(openSharedMap(world.optionsOf(0)));
-  const fast = await world.settle(openSharedMap(world.optionsOf(1)));
-  for (const map of [slow, fast]) map.on('peer-reported', ({ reason }) => reasons.push(reason));
-  slow.set('key', 1, { ttlMs: 30_000 });
-  await world.run(500);
-  expect(reasons).toEqual([expect.stringContaining('ms ahead of'), expect.stringContaining('ms behind')]);
-});
 
 const hourMs = 3_600_000;
 
@@ -118,7 +108,7 @@ async function openWithoutMerge(world: World, index: number) {
   return { map: await world.settle(opening), reports };
 }
 
-test('a clock that leaps past deadlines is reported, and its correction brings the keys back until they expire', async () => {
+test('a clock leaps past deadlines, and its correction brings the keys back until they expire', async () => {
   const world = worldOfOwnClocks(2);
   const [right, wrong] = [await openWithoutMerge(world, 0), await openWithoutMerge(world, 1)];
   right.map.set('brief', 1, { ttlMs: 1_000 }).set('token', 1, { ttlMs: 30_000 });
@@ -129,7 +119,6 @@ test('a clock that leaps past deadlines is reported, and its correction brings t
   world.machines[1]!.clockAheadMs = 60_000;
   await world.run(10_000);
   expect(wrong.map.size).toBe(0);
-  expect(right.reports).toEqual([{ peer: '1', reason: expect.stringContaining('ms ahead of') }]);
 
   world.machines[1]!.clockAheadMs = 0;
   expect([...wrong.map.keys()]).toEqual(['token', 'user']);
@@ -165,4 +154,17 @@ test.each([
   expect(later.map(({ reports }) => reports.map(({ reason }) => reason))).toEqual(
     ['it holds', 'it has sent', 'it holds'].map((words) => ifWarns(expect.stringContaining(words))),
   );
+});
+
+test('a map whose writes wait for a disk that hangs calls no peer reachable', async () => {
+  const world = new World(1, 2);
+  const opening = [0, 1].map((index) => openSharedMap<number>(Math.max, world.optionsOf(index)));
+  const [map] = await world.settle(Promise.all(opening));
+  world.machines[0].syncMsMax = 1_000_000_000;
+  map.set(map.actorFor('key'), 1);
+
+  await world.run(9_000);
+  expect(map.status().peers).toEqual([{ name: '1', reachable: true }]);
+  await world.run(2_000);
+  expect(map.status().peers).toEqual([{ name: '1', reachable: false }]);
 });

@@ -18,10 +18,11 @@ interface Machine {
   clockAheadMs: number;
   /** Until then its event loop is blocked: timers and requests wait. */
   blockedUntilMs: number;
+  syncMsMax: number;
 }
 
-const withoutClock = (bytes: Uint8Array): Uint8Array =>
-  Buffer.from(Buffer.from(bytes).toString('latin1').replace('"clock":', '"other":'), 'latin1');
+const withoutField = (bytes: Uint8Array, name: string): Uint8Array =>
+  Buffer.from(Buffer.from(bytes).toString('latin1').replace(`"${name}":`, `"${name.toUpperCase()}":`), 'latin1');
 
 export class World {
   readonly random: Random;
@@ -29,8 +30,10 @@ export class World {
   lossRate = 0;
   /** Each direction takes half of it, and up to 15 ms more, so that messages overtake each other. */
   roundTripMs = 0;
-  /** Takes the reading of the clock out of each offer, so that every peer looks like one of release 0.8.0. */
+  /** No offer says which question it answers, so its clock cannot be used, and each process goes by its own. */
   hidesClocks = false;
+  /** The process whose offers have no clock, like those of a release before 0.9.0. */
+  olderProcess: number | undefined;
   /** Holds single messages back, so that later ones overtake them. */
   delayMsOf: ((to: number, bytes: Uint8Array, from: number) => number) | undefined;
   sentMessages = 0;
@@ -50,6 +53,7 @@ export class World {
       side: 0,
       clockAheadMs: 0,
       blockedUntilMs: 0,
+      syncMsMax: 100,
     }));
   }
 
@@ -174,7 +178,8 @@ export class World {
         await travel(other);
         const handler = other.handlers.get(topic);
         if (!handler) throw new Error('not open');
-        handler(this.hidesClocks ? withoutClock(bytes) : bytes, { from: swim.name });
+        const offered = index === this.olderProcess ? withoutField(bytes, 'clock') : bytes;
+        handler(this.hidesClocks ? withoutField(offered, 'askedAt') : offered, { from: swim.name });
         await travel(other);
         return new Uint8Array();
       },
@@ -183,7 +188,8 @@ export class World {
     return { swim, host, directory: 'data' };
   }
 
-  #diskOf({ files }: Machine, wait: (msMax: number) => Promise<void>): MapDisk {
+  #diskOf(machine: Machine, wait: (msMax: number) => Promise<void>): MapDisk {
+    const { files } = machine;
     return {
       resolve: (path) => path,
       createDirectory: () => wait(0),
@@ -209,7 +215,7 @@ export class World {
             file.text += data as string;
             this.writtenBytes += data.length;
           },
-          datasync: () => wait(100).then(() => void (file.synced = file.text.length)),
+          datasync: () => wait(machine.syncMsMax).then(() => void (file.synced = file.text.length)),
           close: () => wait(0),
         };
       },

@@ -1,3 +1,4 @@
+import { emitWarning } from '@engram/kernel/internal/node';
 import type { SourceFailure } from '../core/endpoint-set.js';
 import type { DiscoveryEvent } from '../discovery.js';
 
@@ -38,5 +39,5 @@ export class FailureWarnings {
 function warnIfNew(failing: Set<string>, { source, reason, hint }: SourceFailure, effect: string, code: string): void {
   if (failing.has(source)) return;
   failing.add(source);
-  process.emitWarning(`The discovery source ${source} fails, so ${effect}: ${reason}`, { code, detail: hint });
+  emitWarning(`The discovery source ${source} fails, so ${effect}: ${reason}`, { code, detail: hint });
 }

@@ -37,7 +37,7 @@ export interface Contact {
   drops: number;
   /** Whether it has dropped enough requests to count as absent, unless it has also done something else. */
   hasNoBackend: boolean;
-  /** Whether it runs a release that makes no offers. */
+  /** Whether it runs a release that makes no offers, or none with its clock. */
   isTooOld: boolean;
   /** When it was first asked, has last made an offer, or its transfer has last advanced. */
   heardAt: Instant;
@@ -86,6 +86,8 @@ export const isAdvancing = (contact: Contact, ms: number, now: Instant): boolean
 
 /** Asks each peer for its offer again and again, or runs a transfer with it. Repeats requests that get no response. */
 export class Contacts {
+  /** The peers that are known to run, and that no connection reaches. So they are not merely busy. */
+  routeless: ReadonlySet<string> = new Set();
   readonly #all = new Map<string, Contact>();
   readonly #isOpening: boolean;
   readonly #answerMs: number;

@@ -75,6 +75,7 @@ export class Copies {
       tree: records.trees[0]!,
       wantsAll: records.actor?.isInDoubt ?? false,
       isStrict,
+      hasRecords: this.#hasRecords,
       transferFrom: (peer) => this.#transferFrom(peer),
     });
     this.phase = 'opening';
@@ -96,6 +97,10 @@ export class Copies {
   setPeers(peers: ReadonlySet<string>, now: Instant): void {
     this.#hasPeers = true;
     this.#task?.contacts.setPeers(peers, now);
+  }
+
+  setRouteless(peers: readonly string[]): void {
+    if (this.#task) this.#task.contacts.routeless = new Set(peers);
   }
 
   /** Returns the response, if the message is a request. */

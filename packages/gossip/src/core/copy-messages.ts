@@ -14,8 +14,9 @@ export interface Offer {
   readonly hasRecords: boolean;
   /** Set if it is opening and may get content: the number of other openers between it and that content. */
   readonly distance?: number | undefined;
-  /** The `at` of the question. Release 0.8.0 sends neither this field nor the next, and ignores both. */
+  /** The `at` of the question. */
   readonly askedAt?: Instant | undefined;
+  /** A release before 0.9.0 sends none, and is refused for that. */
   readonly clock?: Reading | undefined;
 }
 

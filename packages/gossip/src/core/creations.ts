@@ -2,9 +2,8 @@ import type { Cell, Cells, Input } from './cells.js';
 import { DeadlineHeap } from './deadline-heap.js';
 import { LargeMap } from './large-map.js';
 import { collectedTree, creationsTree, notARecord, type Change } from './map-trees.js';
-import { clockSkewMsMax } from './peer-clocks.js';
 import { includes, packRanges, union, unpackRanges, type Ranges } from './serial-ranges.js';
-import { otherTime, ownTime, type Basis } from './shared-time.js';
+import { clockSkewMsMax, otherTime, ownTime, type Basis } from './shared-time.js';
 
 /** A key from the `set` that created it until its delete or expiry. Times are milliseconds since 1970. */
 export interface Creation<Value> {
@@ -55,7 +54,6 @@ export class Creations<Value> {
   readonly #overtaken: string[] = [];
   #arrivals = 0;
   #nowMs = 0;
-  #missedLifetimeMs: number | undefined;
 
   constructor(cells: Cells<Value>, origin: string, changed: (change: Change) => void) {
     this.#cells = cells;
@@ -65,17 +63,6 @@ export class Creations<Value> {
 
   get isEmpty(): boolean {
     return this.#bySerial.size + this.#collected.size === 0;
-  }
-
-  get nowMs(): number {
-    return this.#nowMs;
-  }
-
-  /** The lifetime of a creation that had expired when it arrived, if there was one since the last call. */
-  takeMissed(): number | undefined {
-    const lifetimeMs = this.#missedLifetimeMs;
-    this.#missedLifetimeMs = undefined;
-    return lifetimeMs;
   }
 
   /** The keys whose value a faster clock has ended since the last call. */
@@ -179,10 +166,7 @@ export class Creations<Value> {
     const present = this.get(id);
     const isIn = (name: string): boolean => includes(this.#collected.get(name) ?? none, serial);
     if (!present && (isIn(originalOf(block)) || (expiresAt === 0 && isIn(successorOf(block))))) return true;
-    if (!present && expiresAt > 0 && expiresAt <= this.#timeOf(key)) {
-      this.#missedLifetimeMs = expiresAt - createdAt;
-      return true;
-    }
+    if (!present && expiresAt > 0 && expiresAt <= this.#timeOf(key)) return true;
     const merged = this.#cells.merge(key, present?.cell, input);
     if (!merged) return false;
     if (!merged.cell) throw notARecord(null);

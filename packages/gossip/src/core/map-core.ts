@@ -10,7 +10,6 @@ import { decodeMessage, type Part } from './gossip-messages.js';
 import type { GossipEffect, GossipOptions } from './gossip.js';
 import { baseOf, earlier, MapComparison } from './map-comparison.js';
 import { isMapTree, plainTree, type Change, type MapTree, type RecordId } from './map-trees.js';
-import { PeerClocks, readClockMessage, skewReason } from './peer-clocks.js';
 import { encodeNotices, noticeOf, readTree, routeOf, type Notice, type Route } from './push-messages.js';
 import { PushQueue } from './push-queue.js';
 import type { Records } from './records.js';
@@ -25,7 +24,12 @@ export type MapEvent =
   /** The result of a `call`. */
   | { readonly kind: 'called'; readonly to: string; readonly number: number; readonly outcome: Outcome }
   /** Changes are pushed to all `peers`. `compared` are those of them with which this process begins comparisons. */
-  | { readonly kind: 'peers'; readonly peers: readonly string[]; readonly compared: readonly string[] }
+  | {
+      readonly kind: 'peers';
+      readonly peers: readonly string[];
+      readonly compared: readonly string[];
+      readonly routeless?: readonly string[] | undefined;
+    }
   | { readonly kind: 'received'; readonly from: string; readonly bytes: Uint8Array }
   /** The result of a `push`. */
   | { readonly kind: 'pushed'; readonly to: string; readonly isDelivered: boolean }
@@ -54,7 +58,10 @@ export const otherKindReason = (records: Records): string =>
   `its map of this name has ${records.trees.includes(plainTree) ? 'no merge, and this map has one' : 'a merge, and this map has none'}`;
 
 export const tooOldReason: string =
-  'it runs a release before 0.8.0; upgrade all processes to 0.8.0 first, or stop all and start the new release on each';
+  'it runs a release before 0.9.0; upgrade all processes to 0.9.0 first, or stop all and start the new release on each';
+
+const skewReason = (aheadMs: number): string =>
+  `its clock is at least ${Math.abs(aheadMs)} ms ${aheadMs > 0 ? 'ahead of' : 'behind'} that of this process. The map goes by one time in both, but a process that opens alone has only its own clock; synchronize the clocks`;
 
 const callersMax = 256;
 /** A comparison that brings more is a process catching up, and its peers probably have the records. */
@@ -79,7 +86,6 @@ export class MapCore implements Core<MapEvent, MapEffect> {
   readonly #comparison: MapComparison;
   readonly #deltaPeers = new DeltaPeers();
   readonly #early = new EarlyDeltas();
-  readonly #clocks = new PeerClocks();
   readonly #time: SharedTime | undefined;
   readonly #queue: PushQueue;
   readonly #copies: Copies;
@@ -176,6 +182,7 @@ export class MapCore implements Core<MapEvent, MapEffect> {
         for (const name of event.peers) if (!this.#listed.has(name)) this.#notify(name, ['hello']);
         this.#listed = new Set(event.peers);
         this.#compared = event.compared;
+        this.#copies.setRouteless(event.routeless ?? []);
         this.#queue.setDistant(event.peers.filter((name) => !event.compared.includes(name)));
         for (const name of event.peers) this.#callers.delete(name);
         this.#updateTargets(now);
@@ -264,18 +271,14 @@ export class MapCore implements Core<MapEvent, MapEffect> {
     const { bytes, parts } = unmarked ?? { bytes: message, parts: all };
     if (this.#queue.heardFrom(from)) this.#awaitTurn();
     const copy = copyMessageOf(parts[0]);
-    this.#shareTime(from, copy, hasStepped, now);
-    this.#mergeFrom(from, hasStepped);
-    if (routeOf(parts[0])) return this.#receivedPush(from, parts, now);
-    const clock = readClockMessage(parts[0], this.#records.nowMs);
-    if (clock?.reason)
-      this.#effects.push({ kind: 'peer-reported', peer: from, reason: clock.reason, subject: 'clock' });
-    if (clock?.answer) this.#effects.push({ kind: 'send', to: from, bytes: clock.answer });
-    if (clock) return;
-    if (showsOldRelease(parts)) {
+    const offersNoTime = this.#time !== undefined && copy?.kind === 'offer' && copy.clock === undefined;
+    if (offersNoTime || showsOldRelease(parts)) {
       this.#effects.push({ kind: 'peer-reported', peer: from, reason: tooOldReason });
       return this.#copies.refuseAsTooOld(from);
     }
+    this.#shareTime(from, copy, hasStepped, now);
+    this.#mergeFrom(from, hasStepped);
+    if (routeOf(parts[0])) return this.#receivedPush(from, parts, now);
     if (!copy && this.#isOfOtherKind(parts))
       return void this.#effects.push({ kind: 'peer-reported', peer: from, reason: otherKindReason(this.#records) });
     if (copy?.kind === 'ask' ? copy.isOpening : !copy && parts[0]?.kind === 'root') this.#calledBy(from, now);
@@ -304,8 +307,8 @@ export class MapCore implements Core<MapEvent, MapEffect> {
       return;
     }
     if (copy.id === this.#copies.id) return time.forget(from);
-    if (!copy.clock) return time.heardNoTime(from);
-    const aheadMs = typeof copy.askedAt === 'number' ? time.heard(from, copy.askedAt, copy.clock, now) : undefined;
+    if (!copy.clock || typeof copy.askedAt !== 'number') return;
+    const aheadMs = time.heard(from, copy.askedAt, copy.clock, now);
     if (aheadMs === undefined) return;
     this.#effects.push({ kind: 'peer-reported', peer: from, reason: skewReason(aheadMs), subject: 'clock' });
   }
@@ -328,7 +331,7 @@ export class MapCore implements Core<MapEvent, MapEffect> {
   #copied(from: string, isWalked: boolean, now: Instant): void {
     const records = this.#records.takeChanges();
     for (const change of records) this.#comparison.loaded(change, isWalked);
-    this.#checkMerges(from, now);
+    this.#checkMerges(from);
     if (records.length > 0) this.#effects.push({ kind: 'merged', from, records });
     this.#retryEarly(records, now);
   }
@@ -352,7 +355,7 @@ export class MapCore implements Core<MapEvent, MapEffect> {
     const tookDeltas = this.#deltaPeers.takesDeltas(from);
     const { effects, isEqual } = this.#comparison.received(from, bytes, parts, now);
     this.#perform(effects);
-    this.#checkMerges(from, now);
+    this.#checkMerges(from);
     const records = this.#records.takeChanges();
     if (records.length > 0) this.#repaired(from, records, now);
     // It may have answered roots that were out of date.
@@ -364,13 +367,9 @@ export class MapCore implements Core<MapEvent, MapEffect> {
     } else if (this.#mayFollowUp.has(from)) this.#followUps.set(from, plusMs(now, followUpMs));
   }
 
-  /** Acts on what the records of a peer have shown about its clock, and about the file of this process. */
-  #checkMerges(peer: string, now: Instant): void {
+  /** Acts on what the records of a peer have shown about its timestamps, and about the file of this process. */
+  #checkMerges(peer: string): void {
     this.#checkStamps(peer, false);
-    const lifetimeMs = this.#records.takeMissed?.();
-    const isInDoubt = lifetimeMs !== undefined && (this.#time?.hasOwnClock(peer) ?? true);
-    const bytes = isInDoubt ? this.#clocks.question(peer, this.#records.nowMs, lifetimeMs, now) : undefined;
-    if (bytes) this.#effects.push({ kind: 'send', to: peer, bytes });
     const key = this.#records.takeRegained?.();
     if (key === undefined) return;
     const reason = `it has writes to ${key} that this process made and its file lacks, so the file seems to be an older copy or to have lost its end. The map takes them back, and goes on with a new actor`;
@@ -467,7 +466,7 @@ export class MapCore implements Core<MapEvent, MapEffect> {
         couldBeDelta ||= !isDelta && change.delta !== undefined;
       }
     }
-    this.#checkMerges(from, now);
+    this.#checkMerges(from);
     if (couldBeDelta && this.#deltaPeers.takesDeltas(from) !== false) this.#notify(from, ['welcome']);
     if (records.length > 0) this.#effects.push({ kind: 'merged', from, records });
     this.#retryEarly(records, now);

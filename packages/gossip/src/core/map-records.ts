@@ -14,11 +14,10 @@ import {
   type MapTree,
 } from './map-trees.js';
 import { OrderedLargeMap } from './ordered-large-map.js';
-import { clockSkewMsMax } from './peer-clocks.js';
 import { markOf } from './push-messages.js';
 import { RecentKeys } from './recent-keys.js';
 import type { Records } from './records.js';
-import type { Basis } from './shared-time.js';
+import { clockSkewMsMax, type Basis } from './shared-time.js';
 import { StoredActor } from './stored-actor.js';
 
 /** A key that leaves a marker. */
@@ -103,16 +102,6 @@ export class MapRecords<Value> implements Records {
 
   set basis(basis: Basis) {
     this.#creations.basis = basis;
-  }
-
-  /** The time of the last `advance`. */
-  get nowMs(): number {
-    return this.#creations.nowMs;
-  }
-
-  /** The lifetime of a key that had expired when it arrived, if there was one since the last call. */
-  takeMissed(): number | undefined {
-    return this.#creations.takeMissed();
   }
 
   /** The keys whose value a faster clock has ended since the last call. */

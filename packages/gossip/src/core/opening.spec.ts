@@ -24,6 +24,24 @@ test('the opening fails if the only peer stays silent', () => {
   expect(world.open('new', { peers: ['old'] }).opening).toMatchObject({ cause: 'silent', peer: 'old', atMs: 30_000 });
 });
 
+test.each([
+  { stored: 10, routeless: ['old'], opening: { kind: 'opened', source: undefined } },
+  { stored: 0, routeless: ['old'], opening: { cause: 'gone' } },
+  { stored: 10, routeless: [], opening: { cause: 'gone' } },
+])(
+  'without a merge, only a map with content opens beside a peer without a route: %j',
+  ({ stored, routeless, opening }) => {
+    const world = new CopyWorld();
+    world.open('old', { records: new LastWriteRecords('0000000001') }).busyUntilMs = Infinity;
+    const records = new LastWriteRecords('0000000002');
+    for (let count = 0; count < stored; count++) records.set(`key ${count}`, '1');
+    const opener = world.start('new', { peers: ['old'], records });
+    world.run(10_000);
+    opener.driver.dispatch({ kind: 'peers', peers: [], compared: [], routeless });
+    expect(opener.opening).toMatchObject(opening);
+  },
+);
+
 test('a silent peer does not delay the copy of another one', () => {
   const { world } = worldWith();
   world.open('hung').busyUntilMs = Infinity;

@@ -21,6 +21,8 @@ export interface Opener {
   readonly wantsAll: boolean;
   /** Whether the opening also fails for a single peer with another key, and for one that leaves the list without a word. */
   readonly isStrict: boolean;
+  /** Whether its file has content. */
+  readonly hasRecords: boolean;
   transferFrom(peer: string): Transfer;
 }
 
@@ -65,7 +67,7 @@ export class Opening {
     if (sources.length > 0) return this.#copyOneOf(sources, now);
     if (this.distance !== undefined) return undefined;
 
-    const failure = this.#failureOf(peers, now);
+    const failure = this.#failureOf(this.#withoutRouteless(peers, withRecords.length > 0), now);
     if (failure) return failure;
     this.#isColdStart = withRecords.length > 0;
     if (this.#isColdStart) return this.#copyOneOf(withRecords, now);
@@ -89,6 +91,12 @@ export class Opening {
     const unused = sources.filter(({ transfer, outcome }) => !transfer && outcome === 'delivered');
     const next = unused.find(({ offer }) => offer!.phase === 'open') ?? unused[0];
     if (next) this.#contacts.begin(next, this.#opener.transferFrom(next.name), now);
+  }
+
+  /** A peer behind a firewall must not keep the others from opening with the content of their files. */
+  #withoutRouteless(peers: readonly Contact[], hasPeerRecords: boolean): readonly Contact[] {
+    if (!hasPeerRecords && !this.#opener.hasRecords) return peers;
+    return peers.filter(({ name }) => !this.#contacts.routeless.has(name) || this.#holders.has(name));
   }
 
   #failureOf(peers: readonly Contact[], now: Instant): OpeningResult | undefined {

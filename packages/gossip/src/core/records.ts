@@ -7,8 +7,6 @@ export interface Records {
   readonly trees: readonly MapTree[];
   /** Whether changes may have a `delta`, and the two methods for deltas exist. */
   readonly hasDeltas: boolean;
-  /** The time of the map as the records last saw it, in milliseconds since 1970. */
-  readonly nowMs: number;
   /** Of the deadlines that are merged next. The first one is that of the file. */
   basis: Basis;
   /** The JSON of a record, as it is sent and hashed. Undefined if there is none. */
@@ -26,16 +24,13 @@ export interface Records {
    * The time of the map is about to step. A step forward postpones every deadline that was given by the present time, whoever gave
    * it. All holders come to about the same deadline, and the latest wins. A step back changes no deadline.
    * @param stepMs Is 0 if the own clock was set. No deadline then counts as given by the present time.
-   * @param hasOldPeer Whether a peer is known to run release 0.8.0.
    */
-  timeSteps(stepMs: number, hasOldPeer: boolean): void;
+  timeSteps(stepMs: number): void;
 
   /** Like `textOf`, with a digest in the place of the value. */
   digestOf?(tree: string, key: string): string | undefined;
   /** Returns false for a delta that comes too early. Changes nothing if it throws. */
   mergeDelta?(tree: string, key: string, text: string): boolean;
-  /** The lifetime of a key that had expired when it arrived, if there was one since the last call. */
-  takeMissed?(): number | undefined;
   /** How many milliseconds the timestamps are ahead of the wall clock, if they have leapt far ahead since the last call. */
   takeStampLead?(): number | undefined;
   /** A key of which a peer had writes of this process that its file lacked, if there was one since the last call. */

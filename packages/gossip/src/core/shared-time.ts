@@ -1,5 +1,4 @@
 import { instant, msBetween, type Instant } from '@engram/kernel';
-import { clockSkewMsMax } from './peer-clocks.js';
 
 /** How well a process knows the time of its map. Where the clocks have no majority, the higher standing decides. */
 const standings = { jumped: -1, unknown: 0, own: 1, shared: 2, majority: 3 } as const;
@@ -32,12 +31,13 @@ interface Sample {
 
 interface Peer {
   askedAt: Instant | undefined;
-  /** `untold` for a peer of release 0.8.0, which goes by its own clock. */
-  sample: Sample | 'untold' | undefined;
+  sample: Sample | undefined;
   /** Of what it has sent since it was asked. Undefined while it is known to go by the own time. */
   basis: Basis | undefined;
 }
 
+/** A peer's clock that is ahead by up to this much is believed. One that differs by more is reported. */
+export const clockSkewMsMax = 1_000;
 /** Clocks that differ by less agree. */
 const toleranceMs = 100;
 /** A wall clock that gains or loses more between two looks has been set. */
@@ -63,6 +63,25 @@ function doubt(peer: Peer): void {
  * and where neither has the better claim, the earlier one, which ends no key. A process that is left alone keeps its offset.
  *
  * A sample counts for the time within its round trip that is nearest to the own, so right clocks never change anything.
+ *
+ * The standing of a process says how well it knows that time. Each response of a peer leads to `#decide`, which sets it anew.
+ *
+ * | standing   | its time is                                           | it begins when                                        |
+ * |------------|-------------------------------------------------------|-------------------------------------------------------|
+ * | `unknown`  | its own clock, and no deadline rests on that          | the process starts                                    |
+ * | `own`      | its own clock, and deadlines may rest on that         | the map loads records or opens, and no peer has told  |
+ * | `shared`   | the best claim among it and its peers                 | the clocks have no majority, or a response is missing |
+ * | `majority` | that of the median, or of the nearer middle clock     | the clocks have a majority, and all peers have told   |
+ * | `jumped`   | in doubt, so that every claim of a peer is the better | its clock is set; it ends within `#jumped`            |
+ *
+ * A change of the time passes through these states.
+ *
+ * | state      | kept in         | it begins when                             | it ends when                                    |
+ * |------------|-----------------|--------------------------------------------|-------------------------------------------------|
+ * | recounting | `#recountSince` | a majority or a split asks for a change    | all have responded again, or after `recountMs`  |
+ * | stepping   | `#stepMs`       | the offset changes, or the clock is set    | the driver takes the step, and moves deadlines  |
+ * | telling    | `#hasNews`      | a recount begins, or the time has changed  | the core takes the peers, and asks each         |
+ * | ahead      | `#leftBehind`   | a peer may still go by an earlier time     | that peer agrees, or is no longer a peer        |
  */
 export class SharedTime {
   /** A file does not say by which time it was written. It counts for the own once a peer shares that. */
@@ -86,11 +105,6 @@ export class SharedTime {
   /** Whether `takeStep` has a result. */
   get hasStep(): boolean {
     return this.#stepMs !== undefined;
-  }
-
-  /** Whether any peer has answered without a reading. */
-  get hasOldPeer(): boolean {
-    return [...this.#peers.values()].some(({ sample }) => sample === 'untold');
   }
 
   /** The peers that may go by an earlier time. At their step to this one, they must not postpone the deadlines of this process. */
@@ -122,13 +136,8 @@ export class SharedTime {
   /** Of the deadlines that arrive from a peer now. */
   basisOf(name: string): Basis {
     const peer = this.#peers.get(name);
-    if (!peer || peer.sample === 'untold' || this.#recountSince !== undefined) return otherTime;
+    if (!peer || this.#recountSince !== undefined) return otherTime;
     return peer.basis ?? ownTime;
-  }
-
-  /** Whether the peer has answered without a reading. */
-  hasOwnClock(name: string): boolean {
-    return this.#peers.get(name)?.sample === 'untold';
   }
 
   /**
@@ -148,7 +157,7 @@ export class SharedTime {
   /** Takes a response. Returns by how much the peer's clock is at least ahead, or behind if negative, when that is news. */
   heard(name: string, askedAt: Instant, reading: Reading, now: Instant): number | undefined {
     const peer = this.#peerOf(name);
-    const before = peer?.sample === 'untold' ? undefined : peer?.sample;
+    const before = peer?.sample;
     if (!peer || askedAt > now || (before && askedAt < before.askedAt)) return undefined;
     const [wallMs, offsetMs, standing, mayStep] = reading;
     // Wall clocks tell whole milliseconds.
@@ -178,15 +187,6 @@ export class SharedTime {
     if (latestMs + offsetMs < this.#baseMs! + this.#offsetMs - toleranceMs) this.#leftBehind.add(name);
     const isNews = this.#differs(peer.sample) && !wasKnown;
     return isNews ? Math.trunc(this.#clockOf(peer.sample) - this.#baseMs!) : undefined;
-  }
-
-  /** Takes a response without a reading. */
-  heardNoTime(name: string): void {
-    const peer = this.#peerOf(name);
-    if (!peer) return;
-    peer.sample = 'untold';
-    this.#leftBehind.delete(name);
-    doubt(peer);
   }
 
   /** The time stays as it is. */
@@ -258,8 +258,7 @@ export class SharedTime {
 
   #endRecount(now: Instant): void {
     const silent: string[] = [];
-    for (const [name, { sample }] of this.#peers)
-      if (typeof sample === 'object' && sample.askedAt < this.#recountSince!) silent.push(name);
+    for (const [name, { sample }] of this.#peers) if (sample && sample.askedAt < this.#recountSince!) silent.push(name);
     for (const name of silent) this.#peers.delete(name);
     const offsetMs = this.#offsetMs;
     this.#decide(now, true);
@@ -270,12 +269,12 @@ export class SharedTime {
   #haveAllAnswered(): boolean {
     const since = this.#recountSince;
     if (since === undefined) return false;
-    return [...this.#peers.values()].every(({ sample }) => sample === 'untold' || (sample && sample.askedAt >= since));
+    return [...this.#peers.values()].every(({ sample }) => sample && sample.askedAt >= since);
   }
 
   #decide(now: Instant, isRecounted = this.#haveAllAnswered()): void {
     const told = [...this.#peers.values()].map(({ sample }) => sample);
-    const samples = told.filter((sample) => typeof sample === 'object');
+    const samples = told.filter((sample) => sample !== undefined);
     if (isRecounted) this.#recountSince = undefined;
     if (samples.length === 0) return;
     const [lowerMs, upperMs] = this.#middleClocksOf(samples);
@@ -288,8 +287,6 @@ export class SharedTime {
     // Peers follow a majority, so it is claimed only if no answer is on its way.
     const standing = isRecounted || !told.includes(undefined) ? standings.majority : standings.shared;
     if (hasMajority && this.#confirms(majorityMs, isRecounted, now)) return this.#moveTo(majorityMs, standing);
-    // To follow one peer would set this process against another, which cannot follow.
-    if (told.includes('untold')) return;
     // Where the clocks are evenly split, a claim may be out of date, or rest on only a part of them.
     const isSplit = !hasMajority && samples.length > 1 && this.#standing >= standings.shared;
     if (isSplit && !this.#confirms(claimMs, isRecounted, now)) this.#standing = standings.shared;
@@ -330,7 +327,7 @@ export class SharedTime {
     this.#stepMs = (this.#stepMs ?? 0) + stepMs;
     this.#offsetMs = offsetMs;
     for (const [name, { sample }] of stepMs > 0 ? this.#peers : [])
-      if (sample !== 'untold' && !(sample && this.#agrees(sample))) this.#leftBehind.add(name);
+      if (!sample || !this.#agrees(sample)) this.#leftBehind.add(name);
     this.#hasNews = true;
     // A peer that has yet to answer may have stepped first.
     for (const peer of this.#peers.values()) if (peer.basis) doubt(peer);

@@ -7,8 +7,11 @@ export const requestMs = 10_000;
 /** What a link tells its map. */
 export interface LinkListener {
   received(from: string, message: Uint8Array): void;
-  /** @param compared Those of the peers with which the map begins comparisons. */
-  peersChanged(peers: readonly string[], compared: readonly string[]): void;
+  /**
+   * @param compared Those of the peers with which the map begins comparisons.
+   * @param routeless Further processes that run, and that no connection reaches.
+   */
+  peersChanged(peers: readonly string[], compared: readonly string[], routeless?: readonly string[]): void;
   /** Resolves with whether the messages made so far may leave this process. Never rejects. */
   maySend(): boolean | Promise<boolean>;
   /** A peer cannot be kept equal. */

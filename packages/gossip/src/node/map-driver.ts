@@ -9,7 +9,7 @@ import type { OpeningResult } from '../core/opening.js';
 import type { Records } from '../core/records.js';
 import { SharedTime } from '../core/shared-time.js';
 import { holdProcess } from './hold-process.js';
-import type { Link } from './link.js';
+import { requestMs, type Link } from './link.js';
 import { openingError, stampsReason, warnOfHandover, warnOfSilence, warnOfStamps } from './map-problems.js';
 import type { MapStatus } from './map-status.js';
 import { PeerWatch } from './peer-watch.js';
@@ -84,6 +84,8 @@ export class MapDriver {
   /** The number of this process's writes, and how many of them are known to be saved. */
   #writes = 0;
   #savedWrites = 0;
+  /** The messages that wait for a save, oldest first. */
+  readonly #heldBack = new Set<{ readonly since: Instant }>();
   #closed: Promise<void> | undefined;
 
   constructor({ host, records, link, file, timing }: DriverParts, handle: MapHandle) {
@@ -138,17 +140,20 @@ export class MapDriver {
     const timeMs = this.#time.read(wallMs, this.#host.backgroundClock.now());
     const stepMs = this.#time.takeStep();
     if (stepMs === undefined) return timeMs;
-    this.#records.timeSteps(stepMs, this.#time.hasOldPeer);
+    this.#records.timeSteps(stepMs);
     this.#host.backgroundClock.soon(() => this.#timeChanged());
     return timeMs;
   }
 
   status(): MapStatus {
     const peers = this.#core.peers.filter((name) => !this.#core.isSelf(name));
+    const [oldest] = this.#heldBack;
+    const isHeldBack = oldest !== undefined && msBetween(oldest.since, this.#host.clock.now()) >= requestMs;
+    const sends = !this.#driver.stopped && !isHeldBack;
     return {
       loaded: this.#loadedFrom !== undefined,
       loadedFrom: this.#loadedFrom,
-      peers: peers.map((name) => ({ name, reachable: !this.#driver.stopped && this.#watch.isReachable(name) })),
+      peers: peers.map((name) => ({ name, reachable: sends && this.#watch.isReachable(name) })),
       handedOver: this.#isHandedOver,
     };
   }
@@ -213,17 +218,17 @@ export class MapDriver {
   #startLink(): void {
     this.#link.start({
       received: (from, bytes) => {
-        this.#watch.note(from, 'delivered');
+        this.#watch.received(from);
         this.#handle.met?.(from);
         this.#handle.receiving(() => this.#dispatch({ kind: 'received', from, bytes }));
         // The message may have moved the time.
         if (this.#time.hasStep) this.timeMs();
       },
       maySend: () => this.#maySend(),
-      peersChanged: (peers, compared) => {
+      peersChanged: (peers, compared, routeless) => {
         this.#listed = peers;
         for (const peer of peers) this.#handle.met?.(peer);
-        this.#dispatch({ kind: 'peers', peers, compared });
+        this.#dispatch({ kind: 'peers', peers, compared, routeless });
         this.#watch.keepOnly(this.#core.peers);
       },
       refused: (peer, reason) => this.report(peer, reason),
@@ -302,12 +307,18 @@ export class MapDriver {
   #maySend(): boolean | Promise<boolean> {
     const writes = this.#writes;
     if (!this.#file?.hasActor || this.#savedWrites === writes) return true;
+    const message = { since: this.#host.clock.now() };
+    this.#heldBack.add(message);
     return this.#file.saved().then(
       () => {
+        this.#heldBack.delete(message);
         this.#savedWrites = Math.max(this.#savedWrites, writes);
         return true;
       },
-      () => false,
+      () => {
+        this.#heldBack.delete(message);
+        return false;
+      },
     );
   }
 

@@ -111,7 +111,6 @@ export function lastWriteContent(records: LastWriteRecords, host: HostParts): Fi
       // The horizon comes after the tombstones that it has passed.
       while (records.collect()) await host.nextTurn();
       records.takeChanges();
-      records.takeMissed();
     },
   };
 }

@@ -1,7 +1,15 @@
 import { dirname, join } from 'node:path';
 import { after, EngramError, nowMs, OptionsError } from '@engram/kernel';
 import { describeValue } from '@engram/kernel/internal/core';
-import { guardOfLock, isDiskFull, type AppendedFile, type HostParts, type MapDisk } from '@engram/kernel/internal/node';
+import {
+  descriptorsHint,
+  guardOfLock,
+  isDiskFull,
+  isOutOfDescriptors,
+  type AppendedFile,
+  type HostParts,
+  type MapDisk,
+} from '@engram/kernel/internal/node';
 import { creationsTree, nameOf, type Change } from '../core/map-trees.js';
 import { systemDisk } from './map-disk.js';
 import type { FileContent, Unsaved } from './map-file-content.js';
@@ -230,6 +238,8 @@ export class MapFile {
 }
 
 function failure(code: 'invalid_options' | 'unavailable', what: string, cause: unknown): EngramError {
+  if (isOutOfDescriptors(cause))
+    return new EngramError('overloaded', `${what}: ${(cause as Error).message}`, { cause, hint: descriptorsHint });
   return new EngramError(isDiskFull(cause) ? 'disk_full' : code, `${what}: ${(cause as Error).message}`, {
     cause,
     hint: 'Check the option directory, and the disk that it is on.',

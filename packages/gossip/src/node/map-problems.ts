@@ -1,6 +1,6 @@
 /** The errors and warnings of a map that cannot get its content, hand it over, or trust its timestamps. */
 import { EngramError } from '@engram/kernel';
-import { warnOnce } from '@engram/kernel/internal/node';
+import { emitWarning, warnOnce } from '@engram/kernel/internal/node';
 import type { Outcome } from '../core/contacts.js';
 import { otherKindReason, tooOldReason } from '../core/map-core.js';
 import { openingSilenceMs, type OpeningFailure } from '../core/opening.js';
@@ -53,7 +53,7 @@ export function warnOfHandover(name: string, silent: readonly string[], isSaved:
   const reason = silent.length > 0 ? `${silent.slice(0, 3).join(', ')} did not confirm it` : 'no peer stays open';
   const fate = isSaved ? 'stays in its directory until it opens again' : 'is lost';
   const message = `The map "${name}" has closed without handing over its content, because ${reason}. What only this process had ${fate}.`;
-  process.emitWarning(message, { code: 'ENGRAM_NOT_HANDED_OVER' });
+  emitWarning(message, { code: 'ENGRAM_NOT_HANDED_OVER' });
 }
 
 /** Why the timestamps of a map are far ahead, as a sentence about the process from which the first one came. */
@@ -69,5 +69,5 @@ export function stampsReason(leadMs: number, role: 'writer' | 'sender' | 'self')
 
 export function warnOfStamps(name: string, source: string, reason: string): void {
   const message = `The map "${name}" reports the process ${source}: ${reason}. Synchronize the clocks. To restore the order at once, copy the keys to a map with another name.`;
-  process.emitWarning(message, { code: 'ENGRAM_TIMESTAMP_AHEAD' });
+  emitWarning(message, { code: 'ENGRAM_TIMESTAMP_AHEAD' });
 }

@@ -29,7 +29,13 @@ export class PeerWatch {
     this.#peerOf(name);
   }
 
-  /** A message of the peer counts as `delivered`. */
+  /** A peer that can send may still be unable to receive, so its message counts only until one to it has an outcome. */
+  received(name: string): void {
+    const peer = this.#peerOf(name);
+    peer.outcome ??= 'delivered';
+    peer.stopWaiting();
+  }
+
   note(name: string, outcome: Outcome): void {
     // A failure may come after the peer has left the list.
     const peer = outcome === 'delivered' ? this.#peerOf(name) : this.#peers.get(name);

@@ -13,7 +13,10 @@ export interface SwimCarrier {
   readonly name: string;
   readonly address: string;
   readonly host?: ServiceHost;
-  readonly members: { readonly reachable: readonly { readonly name: string }[] };
+  readonly members: {
+    readonly reachable: readonly { readonly name: string }[];
+    readonly all?: readonly { readonly name: string; readonly unreachable?: boolean | undefined }[];
+  };
   /** Resolves when the node knows its first members. The swim of a cluster node has it, which joins in the background. */
   joined?(): Promise<void>;
   /** Reports every change of a member. */
@@ -112,7 +115,8 @@ export class SwimLink implements Link {
   #membersChanged(): void {
     const peers = this.#swim.members.reachable.map(({ name }) => name).filter((name) => name !== this.self);
     for (const name of this.#incomplete.keys()) if (!peers.includes(name)) this.#incomplete.delete(name);
-    this.#listener?.peersChanged(peers, neighboursOf(this.self, peers));
+    const routeless = this.#swim.members.all?.filter(({ unreachable }) => unreachable).map(({ name }) => name);
+    this.#listener?.peersChanged(peers, neighboursOf(this.self, peers), routeless);
   }
 
   async #sendChunks(to: string, message: Uint8Array): Promise<Outcome> {

@@ -19,6 +19,7 @@ export interface AppendCall {
  *                  -> write-failed(other)        -> reject(log_failed), failed
  *                                     sync-failed -> reject(log_failed), failed
  * full:   wake    -> write(zeros) -> written     -> truncate -> truncated -> accepting
+ * full, for lack of descriptors: wake -> open-segment -> segment-opened -> accepting
  * idle:   wake    -> write(sync marker) -> written -> sync -> synced
  * rotate:            open-segment -> segment-opened -> write(old, "continued") -> sync -> write(new) …
  * ```
@@ -49,8 +50,8 @@ export type LogEvent =
   | { readonly kind: 'roll' }
   | { readonly kind: 'close' };
 
-/** `no-space` is temporary: the log retries until the disk has room. `other` stops the log. */
-export type DiskFault = 'no-space' | 'other';
+/** `no-space` and `no-descriptors` are temporary: the log retries until they end. `other` stops the log. */
+export type DiskFault = 'no-space' | 'no-descriptors' | 'other';
 
 /** Effects name a segment by its first position. */
 export type LogEffect =
@@ -88,5 +89,5 @@ export interface Refusal {
   readonly indeterminate: boolean;
 }
 
-/** `full` ends when the disk has room again. `failed` lasts until the log is opened again. */
+/** `full` ends when the disk has room again, or the process has file descriptors again. `failed` lasts until the log is opened again. */
 export type LogState = 'accepting' | 'full' | 'failed' | 'closed';

@@ -40,12 +40,14 @@ type Step = 'idle' | 'opening' | 'writing' | 'syncing' | 'truncating' | 'finishe
  * Group commit (DeWitt et al., "Implementation Techniques for Main Memory Database Systems", 1984): while one group
  * is written and synced, new appends queue up. The next group takes them together.
  *
- * Three invariants:
+ * Four invariants:
  * - A group is written only after the previous group is synced. Therefore the first position of a group proves that
  *   everything before it is durable.
  * - An append is acknowledged only after `synced`.
  * - If the disk has no room for a group, the partial write is truncated durably before its appends are refused.
  *   Refused entries therefore cannot reappear.
+ * - If a segment could not be opened for lack of descriptors, nothing is written until it is open. Its file may
+ *   exist already, and an entry in the older segment would overlap it.
  */
 export class WriteAheadLogCore implements Core<LogEvent, LogEffect> {
   readonly #checksum: Checksum;
@@ -57,6 +59,9 @@ export class WriteAheadLogCore implements Core<LogEvent, LogEffect> {
   #effects: LogEffect[] = [];
   #state: LogState = 'accepting';
   #reason = '';
+  /** The code of the refusals while the state is `full`. */
+  #fullCode: 'disk_full' | 'overloaded' = 'disk_full';
+  #hasHalfOpenSegment = false;
   #step: Step = 'idle';
   #group: Group | undefined;
   /** The next group, while a new segment is opened for it. */
@@ -99,6 +104,10 @@ export class WriteAheadLogCore implements Core<LogEvent, LogEffect> {
   }
   get reason(): string {
     return this.#reason;
+  }
+  /** Why an append is refused while the state is `full`. @internal */
+  get shortage(): Refusal {
+    return { code: this.#fullCode, message: this.#reason, indeterminate: false };
   }
   get firstLsn(): Lsn {
     return this.#segments[0]?.firstLsn ?? this.#nextLsn;
@@ -181,7 +190,7 @@ export class WriteAheadLogCore implements Core<LogEvent, LogEffect> {
   #refusalByState(): Refusal | undefined {
     if (this.#closing || this.#state === 'closed')
       return { code: 'shutting_down', message: 'the log is being closed', indeterminate: false };
-    if (this.#state === 'full') return { code: 'disk_full', message: this.#reason, indeterminate: false };
+    if (this.#state === 'full') return this.shortage;
     if (this.#state === 'failed')
       return { code: 'log_failed', message: `the log has stopped: ${this.#reason}`, indeterminate: false };
     return undefined;
@@ -238,6 +247,8 @@ export class WriteAheadLogCore implements Core<LogEvent, LogEffect> {
     assert(this.#step === 'opening', 'no segment was being opened');
     const finished = this.#newest();
     this.#segments.push({ firstLsn: this.#nextLsn, lastLsn: this.durableLsn, bytes: SEGMENT_HEADER_BYTES });
+    if (this.#hasHalfOpenSegment) this.#enter('accepting', 'the next segment is open');
+    this.#hasHalfOpenSegment = false;
     this.#writeSeal('continued', finished);
   }
 
@@ -245,7 +256,8 @@ export class WriteAheadLogCore implements Core<LogEvent, LogEffect> {
     assert(this.#step === 'opening', 'no segment was being opened');
     if (cause === 'other') return this.#fail(`opening a segment failed: ${message}`);
     this.#step = 'idle';
-    this.#becomeFull(message, now);
+    if (cause === 'no-descriptors') this.#hasHalfOpenSegment = true;
+    this.#becomeFull(cause, message, now);
     this.#proceed();
   }
 
@@ -256,6 +268,7 @@ export class WriteAheadLogCore implements Core<LogEvent, LogEffect> {
   }
 
   #write(group: Group, bytes: Uint8Array): void {
+    assert(!this.#hasHalfOpenSegment, 'nothing is written before a half-open segment is open');
     assert(bytes.length === group.bytes, 'a group takes the bytes it was sized for', {
       written: bytes.length,
       sized: group.bytes,
@@ -275,7 +288,7 @@ export class WriteAheadLogCore implements Core<LogEvent, LogEffect> {
   #writeFailed(cause: DiskFault, message: string, now: Instant): void {
     const group = this.#underWay('writing');
     if (cause === 'other') return this.#fail(`writing the log failed: ${message}`);
-    this.#becomeFull(message, now);
+    this.#becomeFull(cause, message, now);
     this.#truncate(group.segment);
   }
 
@@ -289,7 +302,7 @@ export class WriteAheadLogCore implements Core<LogEvent, LogEffect> {
     const group = this.#underWay('truncating');
     this.#step = 'idle';
     this.#group = undefined;
-    this.#rejectAll(group.calls, { code: 'disk_full', message: this.#reason, indeterminate: false });
+    this.#rejectAll(group.calls, this.shortage);
     // `#probeAt` is set only if the probe did not fit.
     if (group.purpose === 'probe' && this.#probeAt === undefined) this.#enter('accepting', 'the disk has room again');
     this.#proceed();
@@ -326,17 +339,20 @@ export class WriteAheadLogCore implements Core<LogEvent, LogEffect> {
     const at = this.nextWake();
     if (at === undefined || at > now) return;
     if (this.#state === 'accepting') return this.#writeSeal('sync-marker', this.#newest());
-    const bytes = new Uint8Array(this.#options.fullProbeBytes);
     this.#probeAt = undefined;
+    if (this.#hasHalfOpenSegment) return this.#openSegment();
+    const bytes = new Uint8Array(this.#options.fullProbeBytes);
     this.#write({ purpose: 'probe', calls: [], bytes: bytes.length, segment: this.#newest() }, bytes);
   }
 
   /** Refuses the queued appends. The appends of the group in flight are refused after it is truncated. */
-  #becomeFull(message: string, now: Instant): void {
+  #becomeFull(cause: Exclude<DiskFault, 'other'>, message: string, now: Instant): void {
     this.#probeAt = plusMs(now, this.#options.fullProbeMs);
-    if (this.#state === 'full') return;
-    this.#enter('full', `the disk is full: ${message}`);
-    this.#rejectWaiting({ code: 'disk_full', message: this.#reason, indeterminate: false });
+    const code = cause === 'no-space' ? 'disk_full' : 'overloaded';
+    if (this.#state === 'full' && this.#fullCode === code) return;
+    this.#fullCode = code;
+    this.#enter('full', `${cause === 'no-space' ? 'the disk is full' : 'no file descriptor is left'}: ${message}`);
+    this.#rejectWaiting(this.shortage);
   }
 
   /** Stops all acknowledgements. The state of the page cache after a failed sync is unknown, so no sync is retried. */

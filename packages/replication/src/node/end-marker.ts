@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { msBetween, type Instant } from '@engram/kernel';
+import { isOutOfDescriptors } from '@engram/kernel/internal/node';
 import { lsn, type Lsn } from '../core/index.js';
 import { CLEAN_SHUTDOWN_FILE, encodeCleanMark, type CleanShutdownMarker } from '../core/clean-shutdown-marker.js';
 import { createWhole, ignoreMissing, withFile, writeFully, type LogFile, type LogFileSystem } from './file-system.js';
@@ -98,7 +99,8 @@ export async function releaseSpace(files: LogFileSystem, directory: string, mark
       await writeFully(file, encodeCleanMark(mark, checksum), 0);
       await file.dataSync();
     });
-  } catch {
+  } catch (error) {
+    if (isOutOfDescriptors(error)) throw error;
     // A full disk may refuse even to overwrite.
     await files.remove(path).catch(ignoreMissing);
     await files.syncDirectory(directory);

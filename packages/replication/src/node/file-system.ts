@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { isError } from '@engram/kernel/internal/realms';
 import {
   diskSpace,
+  isOutOfDescriptors,
   lockFileName,
   lockForWriting,
   makeDirectoryDurably,
@@ -157,6 +158,8 @@ export async function createWhole(
   try {
     if (directory !== undefined) await fileSystem.syncDirectory(directory);
   } catch (error) {
+    // The sync has not begun, so the caller may repeat the whole write.
+    if (isOutOfDescriptors(error)) throw error;
     // The file has its final name, but the rename may not be durable. This error must not look like a full disk, so
     // it hides the original error code.
     throw new Error(`syncing the directory after creating a file failed: ${String(error)}`, { cause: error });

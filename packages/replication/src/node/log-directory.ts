@@ -2,7 +2,14 @@ import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { EngramError } from '@engram/kernel';
 import { isError } from '@engram/kernel/internal/realms';
-import { isDiskFull, isOutOfMemory, lockFileName, outOfMemory } from '@engram/kernel/internal/node';
+import {
+  descriptorsHint,
+  isDiskFull,
+  isOutOfDescriptors,
+  isOutOfMemory,
+  lockFileName,
+  outOfMemory,
+} from '@engram/kernel/internal/node';
 import type { Checksum, Lsn } from '../core/index.js';
 import { CLEAN_SHUTDOWN_FILE, decodeCleanMark, type CleanShutdownMarker } from '../core/clean-shutdown-marker.js';
 import { parseSegmentFileName } from '../core/lsn.js';
@@ -103,6 +110,8 @@ export async function attempt<Result>(doing: string, work: Promise<Result>): Pro
     if (error instanceof EngramError) throw error;
     if (isOutOfMemory(error)) throw outOfMemory(doing, error);
     const message = isError(error) ? error.message : String(error);
+    if (isOutOfDescriptors(error))
+      throw new EngramError('overloaded', `${doing} failed: ${message}`, { cause: error, hint: descriptorsHint });
     throw new EngramError(codeFor(error), `${doing} failed: ${message}`, { cause: error });
   }
 }

@@ -17,3 +17,19 @@ test('a simulated disk refuses a name twice, counts its space, and keeps a remov
   await disk.syncDirectory(directory);
   expect([...disk.contents()]).toEqual([]);
 });
+
+test('without descriptors nothing can be opened, and an open file goes on working', async () => {
+  const [disk, directory] = [new SimulatedFileSystem(), join('/', 'log')];
+  const path = join(directory, 'a');
+  const file = await disk.create(path);
+  disk.isOutOfDescriptors = true;
+
+  await expect(disk.create(join(directory, 'b'))).rejects.toMatchObject({ code: 'EMFILE' });
+  for (const call of ['openForWriting', 'openForReading', 'readWhole', 'list', 'syncDirectory'])
+    await expect(disk[call](path)).rejects.toMatchObject({ code: 'EMFILE' });
+  await file.write(Uint8Array.of(1), 0);
+  await file.dataSync();
+
+  disk.isOutOfDescriptors = false;
+  expect(await disk.readWhole(path)).toEqual(Uint8Array.of(1));
+});

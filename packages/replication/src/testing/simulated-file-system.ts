@@ -32,6 +32,8 @@ interface NameChange {
 export class SimulatedFileSystem implements LogFileSystem {
   /** If true, no file can be created and no file can grow. */
   isFull = false;
+  /** If true, opening a file or a directory fails with EMFILE. Files that are open go on working. @internal */
+  isOutOfDescriptors = false;
   /** If true, every change and every sync fails with EIO. */
   fails = false;
   /** If true, a full disk also refuses to overwrite existing data, like btrfs and ZFS. */
@@ -107,12 +109,14 @@ export class SimulatedFileSystem implements LogFileSystem {
   }
 
   async list(directory: string): Promise<readonly string[]> {
+    this.#needDescriptor();
     return [...this.#names.keys()]
       .filter((path) => dirname(path) === directory)
       .map((path) => path.slice(directory.length + 1));
   }
 
   async readWhole(path: string): Promise<Uint8Array> {
+    this.#needDescriptor();
     return this.#inode(path).cached.view().slice();
   }
 
@@ -122,6 +126,7 @@ export class SimulatedFileSystem implements LogFileSystem {
 
   async create(path: string): Promise<LogFile> {
     await this.#step();
+    this.#needDescriptor();
     if (this.#names.has(path)) throw systemError('EEXIST');
     if (this.isFull) throw systemError('ENOSPC');
     const inode = inodeOf(new FileBytes());
@@ -130,10 +135,12 @@ export class SimulatedFileSystem implements LogFileSystem {
   }
 
   async openForWriting(path: string): Promise<LogFile> {
+    this.#needDescriptor();
     return this.#open(this.#inode(path));
   }
 
   async openForReading(path: string): Promise<LogFile> {
+    this.#needDescriptor();
     return this.#open(this.#inode(path));
   }
 
@@ -154,6 +161,7 @@ export class SimulatedFileSystem implements LogFileSystem {
 
   async syncDirectory(path: string): Promise<void> {
     await this.#step();
+    this.#needDescriptor();
     if (this.#broken === 'directory sync does nothing') return;
     for (const { directory, apply } of this.#nameChanges) if (directory === path) apply(this.#durableNames);
     this.#nameChanges = this.#nameChanges.filter(({ directory }) => directory !== path);
@@ -196,6 +204,10 @@ export class SimulatedFileSystem implements LogFileSystem {
     const inode = this.#names.get(join(path));
     if (!inode) throw systemError('ENOENT');
     return inode;
+  }
+
+  #needDescriptor(): void {
+    if (this.isOutOfDescriptors) throw systemError('EMFILE');
   }
 
   async #step(): Promise<void> {

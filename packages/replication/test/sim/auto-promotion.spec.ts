@@ -1,4 +1,5 @@
 /** The option `autoPromote`. */
+import { rulesOf, setFirewall } from '@engram/kernel/internal/lasting-conditions';
 import { expect, test } from 'vitest';
 import { someOf } from '../../../../tools/testing/test-tier.js';
 import { SimulatedFileSystem } from '../../src/testing/simulated-file-system.js';
@@ -126,4 +127,67 @@ test('a primary stays if the disks of the others are as slow as its own', async 
   await b.append('two');
   await wait(5_000);
   expect(b.log.status().primary).toBe('a');
+});
+
+test.for([
+  { slow: ['a'], primary: 'b' },
+  { slow: ['a', 'b', 'c'], primary: 'a' },
+])('with writes of 800 ms at $slow, the primary is $primary, and says why', async ({ slow, primary }) => {
+  const replicas = await threeReplicas({ autoPromote: true });
+  const { a, b, wait } = replicas;
+  for (const name of slow) replicas[name].syncMs = 800;
+  for (let count = 0; count < 5; count++) await b.append('more');
+  await wait(2_000);
+  expect(b.log.status().primary).toBe(primary);
+  expect(a.log.status().problem).toContain('for most writes');
+
+  await wait(20_000);
+  expect(a.log.status().problem).toBeUndefined();
+});
+
+test('a primary that can neither write nor open a connection is replaced', async () => {
+  const { a, b, world } = await threeReplicas({ autoPromote: true });
+  const refusal = { stops: ['connect'], refuses: true };
+  setFirewall(world, [
+    { from: 'a', to: '*', ...refusal },
+    { from: '*', to: 'a', ...refusal },
+  ]);
+  a.files.isFull = true;
+  await b.append('x'.repeat(5_000));
+  expect(await b.append('two')).toBeTypeOf('number');
+});
+
+test('a promotion does without a replica that is ahead, but can call nobody', async () => {
+  const { a, b, c, world, wait, cutOff, network } = await threeReplicas();
+  cutOff(a);
+  await a.append('only at a', { ack: 'local' });
+  a.kill();
+  await wait(3_000);
+  setFirewall(world, rulesOf({ kind: 'no-dial', node: 'a', peer: 'b' }));
+  network.heal();
+  await a.start();
+  await wait(3_000);
+
+  expect(await b.call((log) => log.promote())).toBeUndefined();
+  await b.append('two');
+  await wait(5_000);
+  expect(c.texts.toSorted()).toEqual(['one', 'only at a', 'two']);
+});
+
+test('a replica says that it lacks its primary, or a majority, for as long as it does', async () => {
+  const { a, b, c, world, wait } = await threeReplicas({ autoPromote: true });
+  const problems = () => [a, b, c].map(({ log }) => log.status().problem?.split(';')[0]);
+  setFirewall(world, rulesOf({ kind: 'one-way', node: 'a', peer: 'b' }));
+  await wait(3_000);
+  expect(problems()).toEqual([undefined, 'this replica has no primary', undefined]);
+
+  setFirewall(world, []);
+  await wait(5_000);
+  setFirewall(world, rulesOf({ kind: 'no-dial', node: 'c', peer: 'a' }));
+  await c.call((log) => log.read().next());
+  expect(problems()).toEqual([undefined, undefined, 'the requests of this replica reach no majority']);
+
+  setFirewall(world, []);
+  await wait(5_000);
+  expect(problems()).toEqual([undefined, undefined, undefined]);
 });

@@ -28,6 +28,10 @@ test.for(seeds(1, 2, 3, 4))('appends and readers keep up on slow links: seed %i'
   expect(await violationsOf(seed, 'slow-links')).toEqual([]),
 );
 
+test.for(seeds(1, 2, 4, 7, 11, 14))('a majority serves while one replica half fails: seed %i', async (seed) =>
+  expect(await violationsOf(seed, 'lasting')).toEqual([]),
+);
+
 test('a seed replays', async () => {
   expect(await runLogTrial(4)).toEqual(await runLogTrial(4));
 });

@@ -1,5 +1,6 @@
 import { Random } from '@engram/kernel';
 import { SimWorld } from '@engram/kernel/sim';
+import { lastingFaults } from './lasting-faults.js';
 import { olderDisks, overlappingFaults } from './log-faults.js';
 import { operations, type Operation } from './pod-program.js';
 import { readerFaults } from './reader-faults.js';
@@ -13,6 +14,7 @@ export const schedules = {
   'older-disks': olderDisks,
   readers: readerFaults,
   'slow-links': slowLinks,
+  lasting: lastingFaults,
 };
 export type Schedule = keyof typeof schedules;
 
@@ -34,6 +36,7 @@ const sizes = {
   'older-disks': [2, 3, 3, 3, 4, 5],
   readers: [3, 3, 3, 4, 5],
   'slow-links': [2, 3, 3, 3, 4, 5],
+  lasting: [3, 3, 3, 3, 3, 3, 4, 5],
 };
 
 /** Runs the same program on one to five replicas under faults. Then it heals them, and reads them all again. */
@@ -55,7 +58,7 @@ export async function runLogTrial(seed: number, options: TrialOptions = {}): Pro
   const schedule = isSlow ? 'slow-links' : (options.schedule ?? drawn);
   const size = random.pick(sizes[schedule]);
   const unused = [...(options.without ?? [])];
-  const needsAutoPromote = schedule === 'single' || schedule === 'readers';
+  const needsAutoPromote = ['single', 'readers', 'lasting'].includes(schedule);
   if (random.chance(0.4) && !needsAutoPromote) unused.push('autoPromote');
   if (random.chance(0.75) || size === 1) unused.push('growth');
   // Each of these holds back trims, so some runs do without.

@@ -8,7 +8,7 @@ import type { ReplicaMachine } from './replica-machine.js';
 export const operations = ['lists', 'read', 'cursors', 'consume', 'trim', 'aborts', 'growth', 'autoPromote'] as const;
 export type Operation = (typeof operations)[number];
 
-const expectedCodes = ['unavailable', 'not_primary', 'disk_full', 'shutting_down'];
+const expectedCodes = ['unavailable', 'not_primary', 'disk_full', 'overloaded', 'shutting_down'];
 const aborted = new Error('the program has aborted the call');
 
 export function expected(error: unknown): undefined {

@@ -38,6 +38,8 @@ export class ReplicaMachine {
   /** Whether its program makes no calls of its own for now. */
   isResting = false;
   wasRestored = false;
+  /** Whether it has `autoPromote` in a trial that uses the option. */
+  mayPromoteItself = true;
   /** The appends at the level `quorum` that have failed here. */
   failures: string[] = [];
   /** The messages of all warnings of its processes. */
@@ -166,7 +168,7 @@ export class ReplicaMachine {
       directory: '/log',
       host: simulatedHost(env, files),
       ...(!isAlone && { name: this.id, peers, key }),
-      ...(!isAlone && uses.has('autoPromote') && { autoPromote: true }),
+      ...(!isAlone && uses.has('autoPromote') && { autoPromote: this.mayPromoteItself }),
       ...(uses.has('trim') && { snapshot }),
     });
     const tiny = {

@@ -10,6 +10,7 @@ One program uses all of openLog, on one to five replicas.
 
   BUG        Plants a bug, and stops at the first seed that finds it: ${Object.keys(plantedBugs).join(', ')}.
   --faults   The schedule of faults, which the seed picks otherwise: ${Object.keys(schedules).join(', ')}.
+             Only this option picks lasting, in which one replica half fails and stays so, while a majority must serve.
   --without  The operations to leave out: ${operations.join(', ')}.`;
 
 answerHelp(help);
@@ -37,7 +38,10 @@ for (const seed of seeds) {
   const shown = new Set([...violations.slice(0, 2), ...violations.slice(-2)]);
   if (shown.size > 0) console.log(`seed ${seed}: ${[...shown].join('; ')}`);
   totals[shown.size > 0 ? 'failed' : 'passed']!++;
-  for (const [fact, count] of Object.entries(facts)) totals[fact] = (totals[fact] ?? 0) + count;
+  for (const [fact, count] of Object.entries(facts)) {
+    const before = totals[fact] ?? 0;
+    totals[fact] = fact.startsWith('longest') ? Math.max(before, count) : before + count;
+  }
 }
 console.log(totals);
 process.exitCode = totals['failed'] ? 1 : 0;

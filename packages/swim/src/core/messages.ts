@@ -83,6 +83,8 @@ export type SwimEvent =
     }
   /** The application suspects that this member has failed, so it is probed next. */
   | { readonly kind: 'doubt'; readonly id: NodeId }
+  /** A later process of the member has responded to a call. */
+  | { readonly kind: 'restart-seen'; readonly id: NodeId }
   /**
    * The cluster was formed, or the driver read its id from another source. Set once: a different id is refused
    * afterwards.

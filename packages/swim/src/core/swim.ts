@@ -303,6 +303,8 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
         return this.#forgetOnDemand(event.request, event.id, now);
       case 'doubt':
         return this.#probeNext(event.id);
+      case 'restart-seen':
+        return this.#syncWithRestarted(event.id, now);
       case 'set-cluster-id':
         return this.#cluster.setOnDemand(event.request, event.clusterId, now);
       case 'loop-stalled':
@@ -362,6 +364,13 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
     this.#judgement.removeExpired(now);
     const [id] = phase === 'joined' && this.#sync.isDue(now) ? this.#roster.table.reachable.pick(1, random) : [];
     if (id !== undefined) this.#sync.begin(this.#roster.known(id).member.address, false, now);
+  }
+
+  /** A node that receives no datagrams would otherwise call the former process until its next regular sync. */
+  #syncWithRestarted(id: NodeId, now: Instant): void {
+    const member = this.member(id);
+    const isIdle = this.#context.phase === 'joined' && this.#streams.count('sync') === 0;
+    if (member && isIdle) this.#sync.begin(member.address, false, now);
   }
 
   // ── Joining and leaving ──────────────────────────────────────────────────────────────────────────────────────────

@@ -12,7 +12,15 @@ import {
 import { checkOptions, describeValue, isLoopback, isUnspecified } from '@engram/kernel/internal/core';
 import { familyOf, internalOption, itemsOf, type AddressRange } from '@engram/kernel/internal/options';
 import { withDefaults } from '@engram/kernel/internal/defaults';
-import { keyringOf, partsOf, resolveHost, type Keyring, systemRandom, wallClockMs } from '@engram/kernel/internal/node';
+import {
+  emitWarning,
+  keyringOf,
+  partsOf,
+  resolveHost,
+  systemRandom,
+  wallClockMs,
+  type Keyring,
+} from '@engram/kernel/internal/node';
 import type { ServiceHost } from '@engram/kernel/node';
 import type { BroadcastLimits } from '../core/broadcasts/broadcast-core.js';
 import {
@@ -406,7 +414,7 @@ function peersFileOf(
   clock: Clock,
 ): KnownPeersFile | undefined {
   if (directory === undefined || (machine && !machine.files)) return undefined;
-  const log = { warn: (_details: object, message: string) => process.emitWarning(message) };
+  const log = { warn: (_details: object, message: string) => emitWarning(message) };
   return new KnownPeersFile(machine ? directory : resolve(directory), log, { files: machine?.files, clock });
 }
 

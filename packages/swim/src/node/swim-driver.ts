@@ -10,7 +10,7 @@ import {
   type Random,
 } from '@engram/kernel';
 import { describeValue, wrongArgument } from '@engram/kernel/internal/core';
-import { checkSignal, printable, unlessAborted } from '@engram/kernel/internal/node';
+import { checkSignal, emitWarning, printable, unlessAborted } from '@engram/kernel/internal/node';
 import { checkNoOptions } from '@engram/kernel/internal/options';
 import { isError } from '@engram/kernel/internal/realms';
 import type { ServiceHost } from '@engram/kernel/node';
@@ -186,6 +186,7 @@ export class SwimDriver<M> implements SwimNode<M> {
       watchesRoutes: !parts.isClusterNode,
       sockets: this.#sockets,
       onProbeWanted: (id) => this.#dispatch({ kind: 'doubt', id }),
+      onRestartSeen: (id) => this.#dispatch({ kind: 'restart-seen', id }),
       onRouteChanged: (id, hasRoute) => this.#report(this.#members.routeChanged(id, hasRoute)),
       onPortBlocked: (member, protocols) => this.#blocked(blockedEvent(name, member, protocols)),
       sendAlone: (to, bytes, signal) => this.#outgoing.sendAlone(to, bytes, signal),
@@ -570,13 +571,13 @@ export class SwimDriver<M> implements SwimNode<M> {
   }
 
   #blocked(event: BlockedEvent): void {
-    if (this.#warnsOf('blocked')) process.emitWarning(event.message, { code: 'ENGRAM_PORT_BLOCKED' });
+    if (this.#warnsOf('blocked')) emitWarning(event.message, { code: 'ENGRAM_PORT_BLOCKED' });
     this.#listeners.put('blocked', event);
   }
 
   #refuseOlder(member: Member, { message, hint }: EngramError): void {
     this.#broadcasts.forget(member);
-    if (!this.#isSimulated) process.emitWarning(`${message}. ${hint}`, { code: 'ENGRAM_OLDER_MEMBER' });
+    if (!this.#isSimulated) emitWarning(`${message}. ${hint}`, { code: 'ENGRAM_OLDER_MEMBER' });
   }
 
   #warnsOf(type: SwimEventType): boolean {

@@ -140,6 +140,7 @@ export interface SwimNode<M = Uint8Array> extends SwimRequests<M>, AsyncDisposab
 
   /**
    * Probes a member next, out of turn. For callers that suspect a failure, for example because a connection broke.
+   * A member gets at most two such probes between two regular ones.
    * The call alone does not make the member suspect. Has no effect for an unknown member or after `close`.
    */
   doubt(name: string): void;

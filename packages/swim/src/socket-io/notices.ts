@@ -1,4 +1,4 @@
-/** Lines that say that messages were lost. They look like replies to no question, which a process of 0.8.0 ignores. */
+/** Lines that say that messages were lost. They look like replies to no question, which is how release 0.9.0 sends and reads them. */
 import { encodeLine } from './lines.js';
 
 export type Notice =

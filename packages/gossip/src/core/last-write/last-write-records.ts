@@ -8,7 +8,6 @@ import {
   type Change,
   type MapTree,
 } from '../map-trees.js';
-import { clockSkewMsMax } from '../peer-clocks.js';
 import type { Records } from '../records.js';
 import type { Basis } from '../shared-time.js';
 import { Horizon, keptRemains } from './horizon.js';
@@ -154,9 +153,9 @@ export class LastWriteRecords implements Records {
     this.#replaced.advance(wallMs);
   }
 
-  timeSteps(stepMs: number, hasOldPeer: boolean): void {
-    this.#writes.timeSteps(stepMs, hasOldPeer);
-    this.#ties.table.timeSteps(stepMs, hasOldPeer);
+  timeSteps(stepMs: number): void {
+    this.#writes.timeSteps(stepMs);
+    this.#ties.table.timeSteps(stepMs);
   }
 
   tick(): void {
@@ -237,10 +236,6 @@ export class LastWriteRecords implements Records {
     const changes = this.#changes;
     this.#changes = [];
     return changes;
-  }
-
-  takeMissed(): number | undefined {
-    return this.#writes.takeMissed() || this.#ties.table.takeMissed() ? clockSkewMsMax : undefined;
   }
 
   takeStampLead(): number | undefined {

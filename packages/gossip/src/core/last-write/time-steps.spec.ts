@@ -31,8 +31,8 @@ class Process {
     return this;
   }
 
-  steps(ms: number, hasOldPeer = false): this {
-    this.records.timeSteps(ms, hasOldPeer);
+  steps(ms: number): this {
+    this.records.timeSteps(ms);
     return this.waits(ms);
   }
 
@@ -99,16 +99,9 @@ test('a writer whose clock was set ends no key by it', () => {
   expect(writer.waits(-2 * minuteMs).records.has('key')).toBe(true);
 });
 
-test('a set of release 0.8.0 follows no step, whoever passes it on', () => {
+test('a set that release 0.8.0 has stored follows no step, whoever passes it on', () => {
   const holder = new Process();
   const text = `["01a3185c500000000000000old.0",${holder.records.nowMs + 2 * minuteMs},1]`;
   holder.records.mergeText('writes', 'key', text);
   expect(holder.steps(minuteMs).records.textOf('writes', 'key')).toBe(text);
-});
-
-test('beside release 0.8.0, a step back leaves the text of a set as it is', () => {
-  const writer = new Process(minuteMs).sets();
-  const text = writer.records.textOf('writes', 'key');
-  expect(writer.steps(-minuteMs, true).records.textOf('writes', 'key')).toBe(text);
-  expect(writer.leftMs).toBe(ttlMs);
 });

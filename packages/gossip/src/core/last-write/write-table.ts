@@ -1,5 +1,4 @@
 import { LargeMap } from '../large-map.js';
-import { clockSkewMsMax } from '../peer-clocks.js';
 import { otherTime, ownTime, type Basis } from '../shared-time.js';
 import type { Remains } from './horizon.js';
 import { SetEnds } from './set-ends.js';
@@ -52,7 +51,6 @@ export class WriteTable implements Remains {
   readonly #remains = new Timetable();
   #remainsWeight = 0;
   #lastExpiry = 0;
-  #hasMissed = false;
 
   constructor(context: TableContext) {
     this.#context = context;
@@ -92,13 +90,6 @@ export class WriteTable implements Remains {
     return this.#ifLive(key, this.#texts.get(key));
   }
 
-  /** Whether a set had expired when it arrived, or the clock has leapt past a deadline, since the last call. */
-  takeMissed(): boolean {
-    const hasMissed = this.#hasMissed;
-    this.#hasMissed = false;
-    return hasMissed;
-  }
-
   /** Takes a write of this process, which is later than all others. */
   write(key: string, text: string): void {
     this.#replace(key, this.#texts.get(key), text);
@@ -121,7 +112,7 @@ export class WriteTable implements Remains {
   }
 
   /** See `Records`. A set that has had its time must not return after a step back. */
-  timeSteps(stepMs: number, hasOldPeer: boolean): void {
+  timeSteps(stepMs: number): void {
     if (this.nextExpiry === Infinity && this.#expired.size === 0) return;
     const expiring: (readonly [key: string, text: string])[] = [];
     for (const [key, text] of this.#texts) if (!isDelete(text) && deadlineOf(text) !== 0) expiring.push([key, text]);
@@ -131,8 +122,7 @@ export class WriteTable implements Remains {
       const isExpired = this.#expired.has(key);
       if (stepMs !== 0 && !isExpired) {
         const endMs = this.#endOf(key, text) + stepMs;
-        // Release 0.8.0 counts a set as replaced when its text changes.
-        this.#keepEnd(key, stepMs < 0 && hasOldPeer ? text : steppedText(text, endMs), endMs);
+        this.#keepEnd(key, steppedText(text, endMs), endMs);
       } else if (stepMs < 0 && !basis) this.deletePresent(key);
       else if (stepMs <= 0) this.#forgetEnd(key);
     }
@@ -186,7 +176,6 @@ export class WriteTable implements Remains {
     const { wallMs } = this.#context.stamps;
     if (wallMs < this.#lastExpiry) this.#revive();
     while (this.#ends.next <= wallMs) for (const key of this.#ends.first()) this.deletePresent(key);
-    this.#hasMissed ||= this.#deadlines.next < wallMs - clockSkewMsMax;
     while (this.#deadlines.next <= wallMs)
       for (const key of this.#deadlines.first()) {
         const text = this.#texts.get(key)!;
@@ -233,7 +222,6 @@ export class WriteTable implements Remains {
     const isExpired = text !== undefined && !isDelete(text) && this.#isPastDeadline(text);
     const after = text === undefined || isDelete(text) || isExpired ? undefined : text;
     const isKept = text !== undefined && (after !== undefined || keptFromMs(text) > this.#context.horizonMs());
-    this.#hasMissed ||= isExpired;
     if (!isKept && present === undefined) return;
 
     this.#bases.delete(key);

@@ -8,8 +8,8 @@
  * ["<stamp><writer>~<kept from>"]                   a delete of the set with that stamp and writer, and of nothing later
  * ```
  *
- * The serial number of a set with a deadline begins with a zero, until the time of the map steps. Release 0.8.0 writes no such
- * zero, and reads the same number with it. The text without it is the greater one, because these numbers begin at 1.
+ * The serial number of a set with a deadline begins with a zero, until the time of the map steps. A file of release 0.8.0 has
+ * no such zero, so its sets follow no step. The text without the zero is the greater one, because these numbers begin at 1.
  */
 import { notARecord } from '../map-trees.js';
 

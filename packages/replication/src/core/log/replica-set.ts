@@ -19,6 +19,10 @@ export interface ReplicaReport {
   readonly hasPrimary: boolean;
   /** Whether it would promote itself. */
   readonly isCandidate: boolean;
+  /** Whether it cannot write, or cannot call a majority. It could then not open an interim epoch. */
+  readonly isImpaired?: boolean;
+  /** Whether its latest writes were so fast that a primary with a slow disk may hand over to it. */
+  readonly hasFastDisk?: boolean;
   /** The position up to which it drops its entries. */
   readonly trimmed?: number;
   /** How far it lets a local trim of another replica go, if the request has asked. */
@@ -98,16 +102,23 @@ export class ReplicaSet {
 
   /**
    * Whether a promotion may go on with the replicas that it has fenced. A replica that has reported entries which their own primary
-   * lacks must be among them, because that primary's disk may have gone back in time. A full disk cannot be waited for.
+   * lacks must be among them, because that primary's disk may have gone back in time. A full or impaired one cannot be waited for.
    */
   areFencedEnough(fenced: readonly ReplicaReport[], surveyed: readonly ReplicaReport[]): boolean {
     const isFenced = (id: NodeId | undefined): boolean => fenced.some((one) => one.id === id);
-    const isMissed = ({ id, position, isFull }: ReplicaReport): boolean =>
+    const isMissed = ({ id, position, isFull, isImpaired }: ReplicaReport): boolean =>
       !isFenced(id) &&
       !isFull &&
+      !isImpaired &&
       isFenced(this.ownerOf(position.epoch)) &&
       fenced.every((one) => comparePositions(position, one.position) > 0);
     return this.canElect(fenced) && !surveyed.some(isMissed);
+  }
+
+  /** Leaves out the impaired replicas beside the candidate, as if they were down, if the others have every committed entry. */
+  withoutImpaired(candidate: NodeId, fenced: readonly ReplicaReport[]): readonly ReplicaReport[] {
+    const able = fenced.filter(({ id, isImpaired }) => id === candidate || !isImpaired);
+    return this.canElect(able) ? able : fenced;
   }
 
   /** Whether an append at this level is acknowledged before it is committed. */

@@ -121,15 +121,14 @@ export class Appender {
     if (this.#storage.replica.reign || this.#isStarting) return undefined;
     // A primary without a reign waits for its disk to take the first entry of an epoch.
     if (primary === this.#settings.id) return appends.diskError;
-    const { state, reason } = this.#storage.wal.status();
-    return state === 'full' && primary === undefined ? new EngramError('disk_full', reason!) : undefined;
+    return primary === undefined ? this.#storage.refusal : undefined;
   }
 
   #explain(what: string): EngramError {
     const { primary, isResuming, gate, core, loss } = this.#driver;
-    const { state, reason } = this.#storage.wal.status();
+    const { refusal } = this.#storage;
     if (this.#promotions.isFounding) return needsAll('a new log', this.#links);
-    if (state === 'full') return new EngramError('disk_full', reason!);
+    if (refusal) return refusal;
     const why =
       [loss ?? [], this.#links.describeProblems()].flat().join('; ') || 'it is catching up, or its disk is full';
     if (isResuming)

@@ -121,7 +121,8 @@ export class Appends {
   }
 
   #diskFailure(isRemote: boolean, more?: Pick<EngramError, 'hint' | 'details'>): EngramError {
-    if (isRemote) return new EngramError('disk_full', 'the disk of the primary is full', more);
+    if (isRemote)
+      return new EngramError('disk_full', 'the disk of the primary is full, or it cannot open a file', more);
     return new EngramError(this.diskError!.code, this.diskError!.message, { cause: this.diskError, ...more });
   }
 }

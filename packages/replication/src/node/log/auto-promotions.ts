@@ -1,6 +1,7 @@
 import { backoffMs } from '@engram/kernel/internal/timing';
 import { comparePositions } from '../../core/shipping/epoch-history.js';
 import { candidatesAmong, Failover } from '../../core/log/failover.js';
+import type { ReplicaReport } from '../../core/log/replica-set.js';
 import type { Promotions } from './promotions.js';
 import type { ReplicaLinks } from './replica-links.js';
 import type { LogSettings } from './settings.js';
@@ -54,19 +55,26 @@ export class AutoPromotions {
     return !this.#isClosing && !this.#driver.changes.ended;
   }
 
-  /** A primary whose disk is full or hangs still sends heartbeats, so its followers would never replace it. */
+  /** A primary whose disk is full, slow or hangs still sends heartbeats, so its followers would never replace it. */
   async #watchDisk(): Promise<void> {
     const { id, replicas } = this.#settings;
     const driver = this.#driver;
-    const isUseless = (): boolean => this.#isWatching && driver.primary === id && !driver.canWrite;
+    const isUseless = (): boolean =>
+      this.#isWatching && driver.primary === id && (!driver.canWrite || driver.disk.isSlow);
     while (this.#isWatching) {
       await driver.changes.sleep(diskCheckMs);
       if (!isUseless()) continue;
-      const able = candidatesAmong(await this.#promotions.survey()).filter(({ isVoter }) => isVoter);
-      if (!isUseless() || !replicas.canElect(able)) continue;
-      const successor = able[0]!;
-      // A successor that is behind would need this replica to open an interim epoch.
-      if (comparePositions(successor.position, driver.report().position) >= 0)
+      const reports = await this.#promotions.survey();
+      if (!isUseless()) continue;
+      // This primary can ask nobody to take over. Its followers elect another once they have lost it.
+      if (!driver.canWrite && !this.#links.reachesMajority) driver.closeStreams();
+      // A slow disk is better than none, and no worse than another slow one.
+      const able = reports.filter((one) => one.isVoter && isSound(one) && (one.hasFastDisk || !driver.canWrite));
+      const [successor] = candidatesAmong(able);
+      if (!successor || !replicas.canElect(able)) continue;
+      // A successor first gets all entries of this replica, unless this one cannot open the files that have them.
+      const isBehind = comparePositions(successor.position, driver.report().position) < 0;
+      if (!isBehind || driver.descriptors.problem !== undefined)
         await this.#links.ask(successor.id, { kind: 'take-over' });
     }
   }
@@ -84,3 +92,6 @@ export class AutoPromotions {
     }
   }
 }
+
+/** A replica of release 0.9.0 tells only by its candidacy that it can write. */
+const isSound = ({ isImpaired, isCandidate }: ReplicaReport): boolean => !(isImpaired ?? !isCandidate);

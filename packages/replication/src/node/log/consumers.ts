@@ -4,7 +4,7 @@ import type { Claim } from '../../core/log/ledger.js';
 import { Consumer, type ConsumerParts } from './consumer.js';
 import { commitRecord } from './control-records.js';
 import { CursorWatch } from './cursor-watch.js';
-import { stallMs } from './disk-stall.js';
+import { stallMs } from './disk-pace.js';
 import type { EntryHandler } from './durable-log.js';
 import { isAttached } from './quorum-contact.js';
 

@@ -49,7 +49,7 @@ export interface DurableLogStatus {
   readonly committed: number;
   /** The position of the last entry on the disk of this replica. */
   readonly last: number;
-  /** Why this replica cannot write or read its files, that it has lost entries, or why its consumer makes no progress. */
+  /** Why this replica cannot use its files or lacks a primary or a majority, that it has lost entries, or why its consumer makes no progress. */
   readonly problem: string | undefined;
   /** The replicated cursors and those of this replica, the oldest first. No trim passes the first one. */
   readonly cursors: readonly {

@@ -195,11 +195,12 @@ export class LogHandle implements DurableLog {
       problem:
         problem ??
         wal.status().reason ??
-        this.#driver.stall.problem ??
+        this.#driver.disk.problem ??
+        this.#driver.descriptors.problem ??
         disputeOf(replica.disputed) ??
         differenceIn(replica.reign) ??
         loss ??
-        this.#readSide.consumers.problem,
+        this.#readSide.problem,
       cursors: listCursors(this.#storage),
       peers,
     };

@@ -18,6 +18,7 @@ import { ignoreMissing } from '../file-system.js';
 import { attempt, lockLog } from '../log-directory.js';
 import { openWriteAheadLog, type WriteAheadLog } from '../write-ahead-log.js';
 import { CommitMark } from './commit-mark.js';
+import { isDescriptorShortage } from './descriptor-shortage.js';
 import { damagedLog, withOwnHint } from './errors.js';
 import type { LogSettings } from './settings.js';
 import { StateFile, type StoredState } from './state-file.js';
@@ -43,6 +44,8 @@ export class LogStorage {
   stage: FormatStage;
   /** The oldest entry that is not trimmed, and a position from which a reader reaches it. */
   first: EntryPlace;
+  /** Told when a save or a read fails for lack of file descriptors. */
+  onDescriptorShortage: (error: EngramError) => void = () => undefined;
   readonly #settings: LogSettings;
   readonly #file: StateFile;
   /** What the state said about its owner, if the log had no replicas until this start. */
@@ -147,6 +150,12 @@ export class LogStorage {
     return this.wal.status().state === 'full';
   }
 
+  /** Why the write-ahead log takes no entries for now. */
+  get refusal(): EngramError | undefined {
+    const { state, reason, isOutOfDescriptors } = this.wal.status();
+    return state === 'full' ? new EngramError(isOutOfDescriptors ? 'overloaded' : 'disk_full', reason!) : undefined;
+  }
+
   /** The last entry that readers may see. Only committed entries are trimmed. */
   get committed(): number {
     return Math.max(Math.min(this.replica.confirmed, this.replica.durable), this.first.seq - 1);
@@ -158,7 +167,7 @@ export class LogStorage {
   }
 
   save(): Promise<void> {
-    return this.#file.save(() => {
+    const saved = this.#file.save(() => {
       const { logId, isVoter, mayHaveMissed, stage, committed, first } = this;
       const { id, replicas } = this.#settings;
       const record = this.replica.record();
@@ -171,6 +180,8 @@ export class LogStorage {
       const growth = this.isGrowing && { isGrowing: true };
       return { id, replicas: replicas.ids, isVoter, ...growth, ...content };
     });
+    saved.catch((error: unknown) => this.#noteFailure(error));
+    return saved;
   }
 
   /** A replicated cursor takes the place of a local one with its name. */
@@ -230,11 +241,16 @@ export class LogStorage {
     const entries: LoggedEntry[] = [];
     let next = lsn(Math.max(from, this.wal.status().firstLsn));
     let bytes = 0;
-    for await (const read of this.wal.read(next)) {
-      if (entries.length >= entriesMax || bytes >= readBytesMax) return { entries, next, end: false };
-      entries.push(read);
-      bytes += weightOf(read.entry);
-      next = plus(read.lsn, 1);
+    try {
+      for await (const read of this.wal.read(next)) {
+        if (entries.length >= entriesMax || bytes >= readBytesMax) return { entries, next, end: false };
+        entries.push(read);
+        bytes += weightOf(read.entry);
+        next = plus(read.lsn, 1);
+      }
+    } catch (error) {
+      this.#noteFailure(error);
+      throw error;
     }
     return { entries, next, end: true };
   }
@@ -268,6 +284,10 @@ export class LogStorage {
     const { bytes, firstLsn, nextLsn } = this.wal.status();
     const liveBytes = (bytes * (nextLsn - needed)) / Math.max(1, nextLsn - firstLsn);
     if (await this.wal.rollIfLong(liveBytes)) await this.wal.checkpoint(lsn(0));
+  }
+
+  #noteFailure(error: unknown): void {
+    if (isDescriptorShortage(error)) this.onDescriptorShortage(error);
   }
 
   /** Without a stored ledger, the log has no control records. */

@@ -93,7 +93,8 @@ export class Promotions {
     const epoch = highestPromise(reports);
     const primary = reports.find(({ isPrimary, promised }) => isPrimary && promised === epoch);
     const isFollowing = this.#storage.replica.following?.epoch === epoch || replicas.isInterim(epoch);
-    if (primary && primary.id !== id && isFollowing && !(await this.#reach(primary.position))) return false;
+    const catchesUp = primary && primary.id !== id && isFollowing && !primary.isImpaired;
+    if (catchesUp && !(await this.#reach(primary.position))) return false;
     // A promotion that has begun since the reports must not be interrupted.
     return this.#storage.replica.promisedEpoch <= epoch && this.#elect(reports, false);
   }
@@ -203,8 +204,8 @@ export class Promotions {
     for (let tries = 0; ; tries++) {
       const reports = await this.survey();
       const before = replica.durable;
-      const { state, reason } = this.#storage.wal.status();
-      if (state === 'full') throw new EngramError('disk_full', `${id} was not promoted: ${reason}`);
+      const { refusal } = this.#storage;
+      if (refusal) throw new EngramError(refusal.code, `${id} was not promoted: ${refusal.message}`);
       if (this.#driver.core && replicas.canElect(reports)) {
         const epoch = highestPromise(reports);
         const primary = reports.find(({ isPrimary, promised }) => isPrimary && promised === epoch);
@@ -258,7 +259,7 @@ export class Promotions {
       const fenced = await this.#ask({ kind: 'fence', epoch }, ids, this.#settings.autoPromote, areEnough);
       const own = fenced.find((report) => report.id === id);
       if (!own || !areEnough(fenced)) return false;
-      const best = replicas.mostAdvanced(own, fenced);
+      const best = replicas.mostAdvanced(own, replicas.withoutImpaired(id, fenced));
       if (best === own) this.#driver.assign(epoch);
       else if (!isInterim) await this.#links.ask(best.id, { kind: 'ship', epoch });
       return best === own && (await this.#commitEpoch(epoch));

@@ -28,7 +28,7 @@ export class QuorumContact {
   holds(): boolean {
     const { replicas, clock } = this.#parts.settings;
     if (replicas.ids.length === 1) return true;
-    if (this.#parts.driver.stall.isStalled || nowMs(clock) - this.#confirmedAtMs >= silenceMsMax) return false;
+    if (this.#parts.driver.disk.isStalled || nowMs(clock) - this.#confirmedAtMs >= silenceMsMax) return false;
     this.#confirmedAtMs = Math.max(this.#confirmedAtMs, Math.min(this.#heardAtMs(), this.#majorityAtMs()));
     return true;
   }
@@ -42,7 +42,7 @@ export class QuorumContact {
   /** Waits for a primary, and catches up with it. */
   async renew(signal: AbortSignal): Promise<void> {
     const { settings, driver } = this.#parts;
-    await driver.changes.until(() => driver.primary !== undefined && !driver.stall.isStalled, signal);
+    await driver.changes.until(() => driver.primary !== undefined && !driver.disk.isStalled, signal);
     const beganAtMs = nowMs(settings.clock);
     await this.#barrier.pass('consume', signal);
     this.#confirmedAtMs = Math.max(this.#confirmedAtMs, beganAtMs);

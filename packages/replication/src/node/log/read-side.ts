@@ -1,5 +1,6 @@
 import type { ReplicaReport } from '../../core/log/replica-set.js';
 import { Consumers } from './consumers.js';
+import { contactProblem, regainContact } from './contact-problem.js';
 import { Cursors } from './cursors.js';
 import { greetOthers } from './greetings.js';
 import { QuorumContact } from './quorum-contact.js';
@@ -23,6 +24,7 @@ export class ReadSide {
   readonly trims: Trims;
   readonly snapshots: Snapshots;
   readonly #parts: ReplicaParts;
+  readonly #contact: QuorumContact;
   readonly #roomWatch: RoomWatch;
 
   constructor(parts: ReplicaParts) {
@@ -30,6 +32,7 @@ export class ReadSide {
     const holds = new ReaderHolds(parts.settings.clock);
     const contact = new QuorumContact(parts, barrier);
     this.#parts = parts;
+    this.#contact = contact;
     this.#roomWatch = new RoomWatch(parts);
     this.readers = new Readers(parts, barrier, holds);
     this.cursors = new Cursors(parts, barrier);
@@ -38,11 +41,15 @@ export class ReadSide {
     this.snapshots = new Snapshots(parts, barrier, holds);
   }
 
+  get problem(): string | undefined {
+    return this.consumers.problem ?? contactProblem(this.#parts, this.#contact);
+  }
+
   /** Runs the background jobs until the driver stops. */
   async run(): Promise<void> {
     const hasReplicas = this.#parts.settings.replicas.ids.length > 1;
     const jobs = [this.consumers.run(), this.#roomWatch.run()];
-    if (hasReplicas) jobs.push(this.trims.run(), this.#saveLedger());
+    if (hasReplicas) jobs.push(this.trims.run(), this.#saveLedger(), regainContact(this.#parts));
     greetOthers(this.#parts);
     await Promise.all(jobs);
   }

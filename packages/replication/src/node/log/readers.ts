@@ -2,6 +2,7 @@ import { onAbort } from '@engram/kernel/internal/node';
 import { decodeEntry, type UserEntry } from '../../core/log/entry-forms.js';
 import { positionOf, seqOf } from '../../core/log/ledger.js';
 import type { CommittedEntry } from './durable-log.js';
+import { isDescriptorShortage } from './descriptor-shortage.js';
 import { closedError } from './errors.js';
 import { keepingAlive } from './keep-alive.js';
 import type { ReadBarrier } from './read-barrier.js';
@@ -116,7 +117,17 @@ export class Readers {
           continue;
         }
         start ??= wanted();
-        for (const stored of await storage.readCommitted(wanted())) {
+        const batch = await storage.readCommitted(wanted()).catch((error: unknown) => {
+          // `follow` has no end, so it waits for a descriptor. `read` is refused, like any other call.
+          if (lastSeq < Infinity || !isDescriptorShortage(error)) throw error;
+        });
+        if (!batch) {
+          hold.wait();
+          const isOver = (): boolean => isLeft() || driver.descriptors.problem === undefined;
+          await keepingAlive(this.#parts.settings, changes.until(isOver, signal));
+          continue;
+        }
+        for (const stored of batch) {
           if (stored.seq > lastSeq) return;
           const content = decodeEntry(stored);
           // A list is stored at its last position, and may begin before the reader does.

@@ -59,12 +59,23 @@ export class ReplicaLinks {
   /** For each replica, the request in flight on its kept connection, and the one that follows it. */
   readonly #asking = new Map<NodeId, Promise<unknown>>();
   readonly #queued = new Map<NodeId, Promise<ReplicaReport | undefined>>();
+  /** The replicas that have not responded to the last request. One that can call this replica may still be among them. */
+  readonly #silent = new Set<NodeId>();
   #listener: { close(): unknown } | undefined;
   #isClosed = false;
 
   constructor(settings: LogSettings, responder: Responder) {
     this.#settings = settings;
     this.#responder = responder;
+  }
+
+  /** Whether this replica and those that respond to its requests are a majority. */
+  get reachesMajority(): boolean {
+    return 2 * this.#silent.size < this.#settings.replicas.ids.length;
+  }
+
+  askSilent(): void {
+    for (const id of this.#silent) void this.reportOf(id);
   }
 
   async listen(): Promise<void> {
@@ -187,6 +198,7 @@ export class ReplicaLinks {
           this.#responder.gate().heard(to, stageOf(response['stage']));
           cancel();
           this.problems.delete(to);
+          this.#silent.delete(to);
           connection.receiver = undefined;
           responded(connection);
           resolve(report);
@@ -194,6 +206,7 @@ export class ReplicaLinks {
         closed: (reason) => {
           cancel();
           this.problems.set(to, reason);
+          this.#silent.add(to);
           resolve(undefined);
         },
       };
@@ -251,8 +264,7 @@ export class ReplicaLinks {
   }
 
   /**
-   * What every request and response says about its sender. Without `isLegacy`, a replica of 0.8.0 may let a reader skip trimmed
-   * entries, and one of a later release refuses this one.
+   * What every request and response says about its sender. A replica of 0.9.0 refuses a greeting without `isLegacy`.
    */
   #greeting(): object {
     return { stage: this.#responder.gate().stage, isLegacy: false };
@@ -264,7 +276,7 @@ const isTooOld = (greeting: Record<string, unknown>): boolean => typeof greeting
 
 /** Both ends show this text. */
 const tooOld = (id: NodeId): string =>
-  `replica ${id} runs a release before 0.8.0; upgrade all replicas to 0.8.0 first, or stop all and start the new release on each`;
+  `replica ${id} runs a release before 0.8.0; upgrade all replicas to 0.9.0 first, or stop all and start the new release on each`;
 
 const encode = (message: object): Buffer => Buffer.from(JSON.stringify(message));
 const isCount = (value: unknown): boolean => Number.isInteger(value) && Number(value) >= 0 && Number(value) < 2 ** 52;

@@ -10,7 +10,7 @@ import {
   parseAddress,
   type Address,
 } from '@engram/kernel/internal/core';
-import { addressOption, keyringOf, partsOf, type Keyring } from '@engram/kernel/internal/node';
+import { addressOption, emitWarning, keyringOf, partsOf, type Keyring } from '@engram/kernel/internal/node';
 import { isPlainObject } from '@engram/kernel/internal/realms';
 import type { ServiceHost } from '@engram/kernel/node';
 import type { ReplicationOptions } from '../../core/index.js';
@@ -125,7 +125,7 @@ export function settingsOf(options: DurableLogOptions): LogSettings {
     random: newRandom(),
     files: files ?? nodeFileSystem,
     sockets: listen && connect ? { listen, connect } : machineSockets(keyring),
-    warn: (code, message) => process.emitWarning(message, { code }),
+    warn: (code, message) => emitWarning(message, { code }),
     tuning: { shipping: { heartbeatMs, reconnectMaxMs: 500, batchEntries: 1_024 }, tailBytes: 4 * 1024 * 1024 },
   };
 }

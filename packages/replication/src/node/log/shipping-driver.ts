@@ -8,7 +8,8 @@ import { checksum } from '../log-directory.js';
 import { Appends } from './appends.js';
 import { Changes } from './changes.js';
 import type { Connection } from './connection.js';
-import { DiskStall } from './disk-stall.js';
+import { DescriptorShortage, isDescriptorShortage } from './descriptor-shortage.js';
+import { DiskPace } from './disk-pace.js';
 import { messageOf } from './errors.js';
 import { FormatGate } from './format-gate.js';
 import { keepAlive } from './keep-alive.js';
@@ -27,7 +28,8 @@ export class ShippingDriver {
   readonly headroom = new Headroom();
   readonly changes: Changes;
   readonly gate: FormatGate;
-  readonly stall: DiskStall;
+  readonly disk: DiskPace;
+  readonly descriptors: DescriptorShortage;
   /** Undefined until the replica has joined its log. */
   core: ReplicationCore | undefined;
   /** Why the state could not be saved, or the entries for a follower could not be read. */
@@ -58,7 +60,9 @@ export class ShippingDriver {
     this.#storage = storage;
     this.#links = links;
     this.changes = new Changes(settings.clock);
-    this.stall = new DiskStall(settings.clock);
+    this.disk = new DiskPace(settings.clock);
+    this.descriptors = new DescriptorShortage(settings, this.changes);
+    storage.onDescriptorShortage = (error) => this.descriptors.note(error);
     this.gate = new FormatGate(settings, storage, this.changes);
   }
 
@@ -114,9 +118,13 @@ export class ShippingDriver {
     return epoch === undefined || replicas.isInterim(epoch) ? undefined : replicas.ownerOf(epoch);
   }
 
-  /** False while the disk is full or hangs. */
+  /** False while the disk is full or hangs, or no file can be opened. */
   get canWrite(): boolean {
-    return !this.#storage.isFull && !this.stall.isStalled;
+    return !this.#storage.isFull && !this.disk.isStalled && this.descriptors.problem === undefined;
+  }
+
+  get #isImpaired(): boolean {
+    return !this.canWrite || !this.#links.reachesMajority;
   }
 
   report(): ReplicaReport {
@@ -134,6 +142,8 @@ export class ShippingDriver {
       isPrimary: !!reign,
       hasPrimary: this.primary !== undefined || this.isElecting || this.#storage.isGrowing,
       isCandidate: this.isCandidate && this.canWrite,
+      hasFastDisk: this.disk.isFast,
+      isImpaired: this.#isImpaired,
     };
   }
 
@@ -172,6 +182,10 @@ export class ShippingDriver {
     if (stream !== undefined) this.#streams.get(stream)?.close();
   }
 
+  closeStreams(): void {
+    for (const connection of this.#streams.values()) connection.close();
+  }
+
   dispatch(event: ShippingEvent): void {
     if (!this.#driver || this.changes.ended) return;
     try {
@@ -195,7 +209,7 @@ export class ShippingDriver {
     this.#driver?.stop();
     this.changes.end(reason);
     this.appends.refuseGathered(reason);
-    for (const connection of this.#streams.values()) connection.close();
+    this.closeStreams();
   }
 
   #fail(cause: unknown): void {
@@ -239,10 +253,8 @@ export class ShippingDriver {
       case 'persist-replica':
         return void this.#save().then(() => this.dispatch({ kind: 'replica-persisted', id: effect.id }));
       case 'read-log':
-        return void this.#storage.read(effect.from, effect.entriesMax).then(
-          (read) => this.dispatch({ kind: 'log-read', id: effect.id, ...read }),
-          (error: unknown) => this.dispatch({ kind: 'log-read-failed', id: effect.id, message: messageOf(error) }),
-        );
+        void this.#read(effect);
+        return;
       case 'log-unreadable':
         return void (this.problem = effect.reason);
       case 'open-stream':
@@ -285,20 +297,33 @@ export class ShippingDriver {
   }
 
   #append({ id, entries }: EffectOf<'append-log'>): void {
-    this.stall.began();
+    this.disk.began();
     this.#storage.wal.append(entries, { now: true }).then(
       ({ first }) => {
-        this.stall.ended();
+        this.disk.ended();
         this.#storage.appended(entries, first);
         this.dispatch({ kind: 'log-appended', id, first });
       },
       (error: EngramError) => {
-        this.stall.ended();
+        this.disk.ended();
         if (error.code === 'log_failed') return this.#fail(error);
         this.appends.diskError = error;
         this.dispatch({ kind: 'log-append-failed', id, indeterminate: false, message: error.message });
       },
     );
+  }
+
+  /** The core takes a failed read for damage, so a read that lacks a descriptor waits for one. */
+  async #read({ id, from, entriesMax }: EffectOf<'read-log'>): Promise<void> {
+    while (!this.changes.ended) {
+      try {
+        return this.dispatch({ kind: 'log-read', id, ...(await this.#storage.read(from, entriesMax)) });
+      } catch (error) {
+        if (!isDescriptorShortage(error))
+          return this.dispatch({ kind: 'log-read-failed', id, message: messageOf(error) });
+      }
+      await this.changes.until(() => this.descriptors.problem === undefined);
+    }
   }
 
   #finishSnapshot(id: number): void {

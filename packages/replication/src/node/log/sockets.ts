@@ -2,7 +2,15 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 import { connect as connectTls, createServer as createTlsServer, getCiphers } from 'node:tls';
 import { EngramError, OptionsError } from '@engram/kernel';
 import { parseAddress } from '@engram/kernel/internal/core';
-import { findKey, hasPskSuite, pskSuite, pskWarning, usedKey, type Keyring } from '@engram/kernel/internal/node';
+import {
+  emitWarning,
+  findKey,
+  hasPskSuite,
+  pskSuite,
+  pskWarning,
+  usedKey,
+  type Keyring,
+} from '@engram/kernel/internal/node';
 import { systemCode } from '../file-system.js';
 
 /** The part of a `net.Socket` that the log uses. */
@@ -34,7 +42,7 @@ export function machineSockets(keyring: Keyring | undefined): Sockets {
       'needs TLS with pre-shared keys, which this runtime lacks; use Node.js without FIPS mode, or Bun 1.5 or newer',
     );
   const warning = keyring && pskWarning();
-  if (warning) process.emitWarning(warning);
+  if (warning) emitWarning(warning);
   return {
     connect(address) {
       const to = parseAddress(address)!;

@@ -58,6 +58,16 @@ test('a prioritized member comes first, once, and only while it is listed', () =
   expect(take(list, 10).sort()).toEqual(all(10));
 });
 
+test('a member that is prioritized all the time leaves every third turn to the round', () => {
+  const list = listOf(10);
+  const served = Array.from({ length: 30 }, () => {
+    list.prioritize(id('n3'));
+    return list.next();
+  });
+  expect(served.filter((_, turn) => turn % 3 < 2)).toEqual(Array(20).fill('n3'));
+  expect(served.filter((_, turn) => turn % 3 === 2).sort()).toEqual(all(10));
+});
+
 test('at most 64 members are prioritized at a time', () => {
   const list = listOf(200);
   for (let i = 0; i < 200; i++) list.prioritize(id(`n${i}`));

@@ -2,6 +2,8 @@ import type { NodeId, Random } from '@engram/kernel';
 
 /** Limit of members that may be served out of turn. Further members wait for their turn. */
 const urgentMax = 64;
+/** Between two regular turns. A member that is suspected again and again would otherwise keep all others from their turns. */
+const earlyTurnsMax = 2;
 
 /**
  * Serves all members in a random order, then in another one. No member waits longer than two rounds, and each node
@@ -15,6 +17,8 @@ export class ProbeOrder {
   /** All members before this index had their turn in this round. */
   #next = 0;
   readonly #urgent = new Set<NodeId>();
+  /** How often each member was served out of turn since the last regular turn. */
+  readonly #earlyTurns = new Map<NodeId, number>();
 
   constructor(random: Random) {
     this.#random = random;
@@ -32,6 +36,7 @@ export class ProbeOrder {
 
   remove(id: NodeId): void {
     this.#urgent.delete(id);
+    this.#earlyTurns.delete(id);
     let place = this.#places.get(id);
     if (place === undefined) return;
     if (place < this.#next) {
@@ -44,16 +49,20 @@ export class ProbeOrder {
     this.#places.delete(id);
   }
 
-  /** Serves this member next. */
+  /** Serves this member next, or after one regular turn if it has used up its early turns. */
   prioritize(id: NodeId): void {
     if (this.#places.has(id) && this.#urgent.size < urgentMax) this.#urgent.add(id);
   }
 
   next(): NodeId | undefined {
     for (const id of this.#urgent) {
+      const turns = this.#earlyTurns.get(id) ?? 0;
+      if (turns === earlyTurnsMax) continue;
       this.#urgent.delete(id);
+      this.#earlyTurns.set(id, turns + 1);
       return id;
     }
+    this.#earlyTurns.clear();
     if (this.#ids.length === 0) return undefined;
     if (this.#next >= this.#ids.length) this.#reshuffle();
     const id = this.#ids[this.#next];

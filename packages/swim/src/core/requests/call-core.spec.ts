@@ -159,7 +159,12 @@ test.each<[string, CallMessage[], number, string[]]>([
   ['a refusal', [{ kind: 'failure', id: 0, failure: 'busy', text: '' }], 0, ['1 overloaded']],
   ['no welcome', [{ kind: 'credit' }], 0, ['misplaced', '1 unavailable']],
   ['the welcome of another member', [welcome('c')], 0, ['1 unavailable']],
-  ['the welcome of a later process', [{ ...welcome('b'), generation: generationOfTests + 1 }], 0, ['1 unavailable']],
+  [
+    'the welcome of a later process',
+    [{ ...welcome('b'), generation: generationOfTests + 1 }],
+    0,
+    ['restart-seen', '1 unavailable'],
+  ],
   ['a request', [welcome('b'), request(1)], 0, ['misplaced', '1 unavailable']],
   ['credit for more than was sent', [welcome('b'), { kind: 'credit' }], 1_000, ['bad-message', '1 unavailable']],
 ])('a caller that gets %s closes the connection, and ignores what follows', (_name, messages, credit, expected) => {

@@ -310,6 +310,7 @@ export class Caller {
     if (!this.#context.fits(message.clusterId))
       return { error: rejected(connection, peer, 'other-cluster-id'), takesMessages: false };
     if (message.name === name && message.generation === generation) return undefined;
+    if (message.name === name && message.generation > generation) this.#context.emit({ kind: 'restart-seen', name });
     return { error: unavailable(`another process has taken the place of ${name}`), takesMessages: true };
   }
 

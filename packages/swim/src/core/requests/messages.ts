@@ -76,6 +76,8 @@ export type CallEffect =
   | { readonly kind: 'send-datagram'; readonly to: Address; readonly bytes: Uint8Array }
   /** The membership protocol should probe this member next. */
   | { readonly kind: 'probe-wanted'; readonly name: NodeId }
+  /** A later process of the member has responded, which membership does not know yet. */
+  | { readonly kind: 'restart-seen'; readonly name: NodeId }
   /** A running member has lost its last route, or has one again. The loss also ends when it leaves or restarts. */
   | { readonly kind: 'route-changed'; readonly name: NodeId; readonly hasRoute: boolean }
   | { readonly kind: 'port-blocked'; readonly member: Member; readonly protocols: readonly Protocol[] }

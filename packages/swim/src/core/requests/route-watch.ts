@@ -15,14 +15,19 @@ interface Lost {
   isRunning: boolean;
   isLeftOut: boolean;
   failures: number;
+  /** From then on, a failed search leaves it out without a sign of life. Undefined until a check has failed. */
+  overdueAt?: Instant;
 }
 
 /** Checks that run at the same time. A node whose own TCP is blocked has lost every member. */
 const checksMax = 16;
+/** A sound node confirms a crash within so many probe periods. One that receives no packets takes several times as long. */
+const overduePeriods = 15;
 
 /**
  * Finds the members that run, but that no route reaches. A crashed member is left to the failure detector, so a member is
- * left out only after a failed search, a sign of life, and another failed search. Any route takes it back.
+ * left out only after a failed search, a sign of life, and another failed search, or once the detector is overdue. Any route
+ * takes it back.
  *
  * Calls supply most searches. A lost member is searched until it is found or gone, and the others are checked in turn, so
  * that an idle cluster notices too.
@@ -160,10 +165,13 @@ export class RouteWatch {
     if (!lost) return;
     const { periodMs, reconnectMs } = this.#context.membership.options;
     this.#due.delete(name);
-    this.#retries.set(name, plusMs(now, backoffMs(lost.failures, periodMs, reconnectMs / 2)));
+    lost.overdueAt ??= plusMs(now, overduePeriods * periodMs);
+    const isOverdue = now >= lost.overdueAt;
+    const retryAt = plusMs(now, backoffMs(lost.failures, periodMs, reconnectMs / 2));
+    this.#retries.set(name, isOverdue || retryAt < lost.overdueAt ? retryAt : lost.overdueAt);
     lost.failures += 1;
     if (!this.#context.watchesRoutes || lost.isLeftOut) return;
-    if (!lost.isRunning) return this.#context.emit({ kind: 'probe-wanted', name });
+    if (!lost.isRunning && !isOverdue) return this.#context.emit({ kind: 'probe-wanted', name });
     lost.isLeftOut = true;
     this.#context.emit({ kind: 'route-changed', name, hasRoute: false });
     // The cause may be this node, and would then concern the others too.

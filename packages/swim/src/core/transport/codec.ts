@@ -118,7 +118,7 @@ export function packetOverhead(sender: Uint8Array): number {
  * Assembles a packet from the results of `encodeMessage` and `encodeSender`.
  *
  * @param hasLongCount writes even a small count of items in three bytes. In an ack it offers short probes,
- * and in a frame it shows release 0.8.0 or later.
+ * and in a frame it shows release 0.8.0 or later. A member of 0.9.0 refuses a peer whose frames lack it.
  */
 export function assemblePacket(
   header: Uint8Array,

@@ -1,6 +1,12 @@
 import { join, resolve } from 'node:path';
 import { EngramError } from '@engram/kernel';
-import { guardOfDirectory, makeDirectoryDurably, type DirectoryGuard } from '@engram/kernel/internal/node';
+import {
+  descriptorsHint,
+  guardOfDirectory,
+  isOutOfDescriptors,
+  makeDirectoryDurably,
+  type DirectoryGuard,
+} from '@engram/kernel/internal/node';
 import { generationMax, generationStepMax } from '../../core/membership/member.js';
 import { machineFiles, writeWhole } from './text-files.js';
 import { codeOf } from '../transport/udp-transport.js';
@@ -29,7 +35,7 @@ export class GenerationFile {
    * plausible one. A member that remembers the higher one says so, and the node raises its own again.
    *
    * @throws EngramError `store_damaged` if the file does not contain a generation, `invalid_argument` if the
-   * directory is unusable
+   * directory is unusable, `overloaded` if no file descriptor is left
    */
   async next(floor: number): Promise<number> {
     try {
@@ -40,7 +46,10 @@ export class GenerationFile {
       return generation;
     } catch (error) {
       if (error instanceof EngramError) throw error;
-      throw new EngramError('invalid_argument', `the generation cannot be kept in ${this.#path}: ${codeOf(error)}`, {
+      const message = `the generation cannot be kept in ${this.#path}: ${codeOf(error)}`;
+      if (isOutOfDescriptors(error))
+        throw new EngramError('overloaded', message, { cause: error, hint: descriptorsHint });
+      throw new EngramError('invalid_argument', message, {
         cause: error,
         hint: 'Give a directory that this process may write to.',
       });

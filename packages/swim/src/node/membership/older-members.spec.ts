@@ -33,7 +33,7 @@ test('a member that sends its view with the short count is refused once, by name
   older.seeFrame(olderFrame());
   expect(refused).toEqual(['b']);
   expect(() => older.check()).toThrow(/^b at .* before 0\.8\.0/);
-  expect(older.refusalOf('b').hint).toContain('Upgrade all members to 0.8.0 first');
+  expect(older.refusalOf('b').hint).toContain('Upgrade all members to 0.9.0 first');
 });
 
 test.each([

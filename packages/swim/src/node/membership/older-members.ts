@@ -76,9 +76,9 @@ function isSameProcess({ generation, address }: Process, now: Member | undefined
 function refusal({ id, address }: Member): EngramError {
   return new EngramError(
     'precondition_failed',
-    `${id} at ${address} runs a release of @engram/swim before 0.8.0, and this release works only beside 0.8.0 and later`,
+    `${id} at ${address} runs a release of @engram/swim before 0.8.0, and this release works only beside 0.9.0 and later`,
     {
-      hint: 'Upgrade all members to 0.8.0 first, or stop all members and start the new release on each.',
+      hint: 'Upgrade all members to 0.9.0 first, or stop all members and start the new release on each.',
       details: { member: id, mayHaveRun: false },
     },
   );

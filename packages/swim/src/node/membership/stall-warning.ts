@@ -1,3 +1,4 @@
+import { emitWarning } from '@engram/kernel/internal/node';
 import type { ResolvedSwimOptions } from '../../core/index.js';
 
 /** Tells the operator of a node that was suspected during its own stall what happened, and what to change. */
@@ -23,6 +24,6 @@ export class StallWarnings {
   warn({ ms, message }: { readonly ms: number; readonly message: string }): void {
     if (ms < 2 * this.#warnedMs) return;
     this.#warnedMs = ms;
-    process.emitWarning(message, { code: 'ENGRAM_EVENT_LOOP_BLOCKED' });
+    emitWarning(message, { code: 'ENGRAM_EVENT_LOOP_BLOCKED' });
   }
 }

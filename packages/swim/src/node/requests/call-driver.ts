@@ -24,6 +24,7 @@ export interface CallParts extends CallSettings {
   readonly refusalOf: (to: NodeId) => EngramError | undefined;
   readonly onMessage: (from: NodeId, bytes: Uint8Array) => void;
   readonly onProbeWanted: (name: NodeId) => void;
+  readonly onRestartSeen: (name: NodeId) => void;
   readonly onRouteChanged: (name: NodeId, hasRoute: boolean) => void;
   readonly onPortBlocked: (member: Member, protocols: readonly Protocol[]) => void;
   readonly onRejected: (reason: Rejection, from: Address) => void;
@@ -230,6 +231,8 @@ export class CallDriver {
         return this.#parts.sockets.sendDatagram(effect.to, effect.bytes);
       case 'probe-wanted':
         return this.#parts.onProbeWanted(effect.name);
+      case 'restart-seen':
+        return this.#parts.onRestartSeen(effect.name);
       case 'route-changed':
         return this.#parts.onRouteChanged(effect.name, effect.hasRoute);
       case 'port-blocked':

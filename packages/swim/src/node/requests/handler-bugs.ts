@@ -1,6 +1,7 @@
 import { EngramError, nowMs, type Clock } from '@engram/kernel';
 import { describeValue } from '@engram/kernel/internal/core';
 import { isError } from '@engram/kernel/internal/realms';
+import { emitWarning } from '@engram/kernel/internal/node';
 
 /** A broken handler may fail at every request. */
 const warningPauseMs = 10_000;
@@ -28,6 +29,6 @@ export class HandlerBugs {
     this.#printed.add(topic);
     const handler = topic ? `the handler of the topic ${topic}` : 'the handler without a topic';
     const detail = isError(error) && typeof error.stack === 'string' ? error.stack : describeValue(error);
-    process.emitWarning(`${handler} has thrown`, { code: 'ENGRAM_HANDLER_FAILED', detail });
+    emitWarning(`${handler} has thrown`, { code: 'ENGRAM_HANDLER_FAILED', detail });
   }
 }
