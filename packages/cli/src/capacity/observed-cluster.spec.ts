@@ -18,13 +18,24 @@ function node(perRead: Readonly<Record<string, number>>, more: object = {}): Api
 }
 
 const cli = { pause: async () => undefined, interrupted: new AbortController().signal };
+const ram = (limit: string, bytes: number) => ({
+  [`engram_ram_used_bytes{limit="${limit}"}`]: bytes,
+  'engram_ram_used_bytes{limit="heap"}': 7,
+  engram_memories: 200,
+});
 const routed = (operation: string, route: string): string =>
   `engram_router_requests_total{operation="${operation}",route="${route}"}`;
 
 test('what a cluster has and does becomes the needs of a plan, and a forwarded request counts once', async () => {
-  const other = node({ [routed('store', 'here')]: 30, [routed('recall', 'here')]: 8 });
+  const other = node({ [routed('store', 'here')]: 30, [routed('recall', 'here')]: 8, ...ram('cgroup', 50) });
   const client = node(
-    { [routed('store', 'here')]: 10, [routed('store', 'forwarded')]: 30, [routed('store_batch', 'here')]: 20 },
+    {
+      [routed('store', 'here')]: 10,
+      [routed('store', 'forwarded')]: 30,
+      [routed('store_batch', 'here')]: 20,
+      ...ram('physical', 40),
+      engram_spaces_without_index: 1,
+    },
     {
       spaces: async () => ({
         partial: false,
@@ -46,7 +57,22 @@ test('what a cluster has and does becomes the needs of a plan, and a forwarded r
     },
   );
   expect(await observeCluster(cli, client, 2_000)).toEqual({
-    needs: { memories: 400, bytes: 100, dimensions: 75, writes: 30, recalls: 4, copies: 3, spaces: 2 },
-    warnings: ['c is not alive, so its requests were not counted'],
+    needs: {
+      memories: 400,
+      bytes: 100,
+      dimensions: 75,
+      writes: 30,
+      recalls: 4,
+      copies: 3,
+      spaces: 2,
+      present: [
+        { memories: 400, usedBytes: 80 },
+        { memories: 400, usedBytes: 100 },
+      ],
+    },
+    warnings: [
+      expect.stringContaining('the plan lacks their RAM'),
+      'c is not alive, so its requests and RAM were not counted',
+    ],
   });
 });

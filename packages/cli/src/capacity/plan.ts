@@ -32,6 +32,14 @@ export interface Needs {
   readonly archiveSeconds: number;
   /** Processor time on the machines of this cluster ÷ that of the measured machine. */
   readonly slowness: number;
+  /** The nodes of the cluster that was observed. */
+  readonly present?: readonly PresentNode[];
+}
+
+/** What a running node holds, and the RAM that it counts against its limit. */
+export interface PresentNode {
+  readonly memories: number;
+  readonly usedBytes: number;
 }
 
 /** How many nodes one limit asks for. */
@@ -108,7 +116,8 @@ export function planCapacity(needs: Needs): Plan {
   const vectorBytes = needs.dimensions * numberBytes;
   const storedBytes = needs.bytes * measured.storeRatio + vectorBytes;
   const ramOfKey = needs.keyRequests > 0 ? measured.keyBytes : 0;
-  const ramOfMemory = measured.memoryBytes + ramOfKey + ramOfVector(needs) + ramOfSpaces(needs) / Math.max(1, memories);
+  const modelled = measured.memoryBytes + ramOfKey + ramOfVector(needs) + ramOfSpaces(needs) / Math.max(1, memories);
+  const ramOfMemory = Math.max(modelled, observedRamOfMemory(needs));
   // The segment of a space is a copy of its index.
   const diskBytes = (needs.dimensions > 0 ? inPages(storedBytes) : storedBytes) + ramOfMemory;
   const [writeMs, recallMs] = [writeMsOf(needs), recallMsOf(needs)];
@@ -149,6 +158,7 @@ export function planCapacity(needs: Needs): Plan {
   const binding = limits.reduce((most, limit) => (limit.nodes > most.nodes ? limit : most));
   const left = binding.nodes - failures;
   const ofNode = (memories * Math.min(copies, left)) / left;
+  const usedNow = presentUse(needs, binding.nodes, ofNode);
   return {
     nodes: binding.nodes,
     binds: binding.limit,
@@ -156,7 +166,7 @@ export function planCapacity(needs: Needs): Plan {
     node: {
       // A second one writes to the disk and indexes embeddings beside the requests.
       cores: 2,
-      ram_bytes: Math.ceil((ramOfProcess(needs.ram) + ofNode * ramOfMemory) / free),
+      ram_bytes: Math.ceil(Math.max(ramOfProcess(needs.ram) + ofNode * ramOfMemory, usedNow) / free),
       disk_bytes: Math.ceil(2 * ofNode * diskBytes + measured.logBytes),
       // A space lies on a node as a whole.
       memories: Math.ceil((Math.ceil((needs.spaces * Math.min(copies, left)) / left) * memories) / needs.spaces),
@@ -170,6 +180,7 @@ export function planCapacity(needs: Needs): Plan {
       ...problemsOfSize(needs, 'RAM', memories * ramOfMemory, ramLeft),
       ...problemsOfSize(needs, 'disk', memories * diskBytes, diskLeft),
       ...problemsOfKeys(needs),
+      ...problemsOfPresentUse(needs, usedNow),
     ],
   };
 }
@@ -178,6 +189,23 @@ export function planCapacity(needs: Needs): Plan {
 export function ramOfProcess(ram: number): number {
   const { share, bytesMin } = measured.smallProcess;
   return Math.min(Math.max(share * ram, bytesMin), measured.processBytes);
+}
+
+/**
+ * What the memories of the observed nodes take each, which the model cannot know of ids and metadata. A process may keep as much
+ * garbage as it needs for itself, and that does not grow with its memories.
+ */
+function observedRamOfMemory({ present = [] }: Needs): number {
+  const holders = present.filter(({ memories }) => memories > 0);
+  const bytes = holders.reduce((sum, { usedBytes }) => sum + Math.max(0, usedBytes - 2 * measured.processBytes), 0);
+  const copies = holders.reduce((sum, { memories }) => sum + memories, 0);
+  return bytes / Math.max(1, copies);
+}
+
+/** The most RAM that an observed node uses. It only shrinks in a plan that spreads the memories of that node over more nodes. */
+function presentUse({ present = [] }: Needs, nodes: number, ofNode: number): number {
+  const shareOf = (memories: number): number => (nodes > present.length && ofNode < memories ? ofNode / memories : 1);
+  return Math.max(0, ...present.map(({ usedBytes, memories }) => usedBytes * shareOf(memories)));
 }
 
 /** Records with an embedding are of about one size, so each leaves the same part of a page unused. */
@@ -235,6 +263,14 @@ function problemsOfKeys({ memories, spaces, keyRequests }: Needs): string[] {
   if (keyRequests === 0 || memories / spaces <= keysOfSpaceMax) return [];
   return [
     `One space has ${amount(memories / spaces)} keys, and takes at most ${amount(keysOfSpaceMax)}. More nodes do not help, but ${amount(Math.ceil(memories / keysOfSpaceMax))} spaces instead of ${amount(spaces)} do.`,
+  ];
+}
+
+function problemsOfPresentUse({ ram, headroom }: Needs, usedBytes: number): string[] {
+  const room = ram * (1 - headroom);
+  if (usedBytes <= room) return [];
+  return [
+    `At the present use, a node needs ${gigabytes(usedBytes)} of the ${gigabytes(room)} of RAM that its headroom leaves. Plan with a larger --ram.`,
   ];
 }
 

@@ -1,10 +1,10 @@
 import type { Cue, MemoryFilter } from './cue.js';
 import type { Due } from './due.js';
 import type { FieldsInRange } from './match/field-magnitudes.js';
-import { fractionsMark } from './match/fields.js';
-import { meets, testsOf } from './match/match.js';
+import { soughtFields } from './match/fields.js';
+import { fieldsTest, testsOf, valueMeets, type FieldTest } from './match/match.js';
+import { markFor, marksFor, searchesFor } from './match/packs.js';
 import type { Memory } from './memory.js';
-import { fieldsOf } from './metadata.js';
 import type { MemoryTable } from './table/memory-table.js';
 import { OrdinalSet } from './ordinal-set.js';
 import { holdsAny } from './postings/holders.js';
@@ -26,6 +26,9 @@ const narrowShare = 1 / 64;
 /** So are the memories that meet a condition of `match`, up to this share. */
 const metShare = 1 / 8;
 
+/** Packs that may have a value are read at once, up to this share of the memories. More are read as their memories are tested. */
+const candidateShare = 1 / 4;
+
 /** All filters share it. */
 const members = new OrdinalSet();
 const admitsMembers: Filter = Object.assign((ordinal: number) => members.has(ordinal), { members });
@@ -35,7 +38,7 @@ const admitsMembers: Filter = Object.assign((ordinal: number) => members.has(ord
  * none that is not due supersedes it. The narrowest condition supplies the members, and the others test only those. Valid until the next call.
  */
 export function filterOf(table: MemoryTable, cue: Cue, mayBeDue?: Due): Filter {
-  const { superseded, comparableFields, lifetimes } = table;
+  const { superseded, lifetimes } = table;
   const due = table.ifAnyDue(mayBeDue);
   const conditions = conditionsOf(table, cue);
   const source = enumerate(table, cue, conditions);
@@ -46,16 +49,14 @@ export function filterOf(table: MemoryTable, cue: Cue, mayBeDue?: Due): Filter {
     const countsAgain = (ordinal: number): boolean => due !== undefined && !table.isSuperseded(table.id(ordinal), due);
     test = both(test, (ordinal) => !superseded.has(ordinal) || countsAgain(ordinal));
   }
-  for (const terms of conditions.wanted) if (terms !== source) test = both(holdsAny(table, terms, among), test);
-  if (conditions.excluded.length > 0) {
-    const isExcluded = holdsAny(table, conditions.excluded.flat(), among);
-    test = both(test, (ordinal) => !isExcluded(ordinal));
+  for (const condition of conditions.wanted) {
+    if (condition === source) continue;
+    const meets = testOf(table, condition, among);
+    test = isOfTerms(condition) ? both(meets, test) : both(test, meets);
   }
-  for (const range of conditions.ranges) {
-    if (range === source) continue;
-    const includes =
-      range.length === 1 ? range[0]!.includes : (term: number) => range.some((each) => each.includes(term));
-    test = both(test, (ordinal) => comparableFields.some(ordinal, includes));
+  for (const condition of conditions.excluded) {
+    const isExcluded = testOf(table, condition, among);
+    test = both(test, (ordinal) => !isExcluded(ordinal));
   }
   if (source === undefined) return test;
   if (test !== admitsAll) members.keep(test);
@@ -63,67 +64,118 @@ export function filterOf(table: MemoryTable, cue: Cue, mayBeDue?: Due): Filter {
 }
 
 type Terms = readonly number[];
-/** The fields that meet one range: single values, and perhaps packed fractions. */
-type InRange = readonly FieldsInRange[];
+
+/** The packs in which a condition may be met. */
+interface Packs {
+  /** Only memories with one of these terms have such packs. */
+  readonly marks: Terms;
+  readonly isMetBy: Filter;
+}
+
+/** A memory meets it with one of the terms, a field in the range, or a value in a pack. */
+interface Condition {
+  readonly terms: Terms;
+  readonly range?: FieldsInRange;
+  readonly packs?: Packs;
+}
 
 /** What a cue asks of tags and fields, in the terms of one table. */
 interface Conditions {
-  /** A memory needs one term of each. */
-  readonly wanted: Terms[];
-  readonly excluded: Terms[];
-  readonly ranges: InRange[];
+  readonly wanted: Condition[];
+  readonly excluded: Condition[];
 }
 
-function conditionsOf({ vocabulary }: MemoryTable, { tags = [], metadata, match }: Cue): Conditions {
-  const termsOf = (kind: 'tag' | 'field', texts: readonly string[]): Terms =>
-    texts.map((text) => vocabulary.find(kind, text)).filter((term) => term !== undefined);
-  const conditions: Conditions = { wanted: [], excluded: [], ranges: [] };
-  for (const tag of tags) conditions.wanted.push(termsOf('tag', [tag]));
-  for (const field of fieldsOf(metadata)) conditions.wanted.push(termsOf('field', [field]));
-  for (const test of match === undefined ? [] : testsOf(match)) {
-    const ranges = test.kind === 'range' ? [test.range] : test.fractions;
-    const mayBePacked = ranges.length > 0 && vocabulary.find('field', fractionsMark(test.key)) !== undefined;
-    const packed = mayBePacked ? [vocabulary.magnitudes.withFractionsIn(test.key, ranges)] : [];
-    if (test.kind === 'range') conditions.ranges.push([vocabulary.magnitudes.inRange(test.key, test.range), ...packed]);
-    else
-      (test.kind === 'any' ? conditions.wanted : conditions.excluded).push([
-        ...termsOf('field', test.fields),
-        ...allOf(packed),
-      ]);
-  }
+function conditionsOf(table: MemoryTable, { tags = [], metadata, match }: Cue): Conditions {
+  const conditions: Conditions = { wanted: [], excluded: [] };
+  for (const tag of tags) conditions.wanted.push({ terms: termsOf(table, 'tag', [tag]) });
+  for (const test of (metadata ?? match) === undefined ? [] : testsOf(metadata, match))
+    (test.kind === 'none' ? conditions.excluded : conditions.wanted).push(conditionOf(table, test));
   return conditions;
 }
 
+function conditionOf(table: MemoryTable, test: FieldTest): Condition {
+  const { vocabulary, textIndex } = table;
+  const unpacked: Condition =
+    test.kind === 'range'
+      ? { terms: [], range: vocabulary.magnitudes.inRange(test.key, test.range) }
+      : { terms: termsOf(table, 'field', soughtFields(test)) };
+  const marks = termsOf(table, 'field', marksFor(test));
+  if (marks.length === 0) return unpacked;
+  const searches = searchesFor(test).filter((search) => vocabulary.find('field', markFor(search)) !== undefined);
+  const isSought = vocabulary.magnitudes.packTest(searches);
+  const hashes = searches.flatMap((search) => search.hashes);
+  const few = test.kind === 'range' ? undefined : textIndex.signatures.candidates(hashes, candidateShare * table.size);
+  if (few !== undefined) return { terms: unpacked.terms.concat(few.filter(isSought)) };
+  return { ...unpacked, packs: { marks, isMetBy: (ordinal) => textIndex.packs.some(ordinal, isSought) } };
+}
+
+function termsOf({ vocabulary }: MemoryTable, kind: 'tag' | 'field', texts: readonly string[]): Terms {
+  return texts.map((text) => vocabulary.find(kind, text)).filter((term) => term !== undefined);
+}
+
+/** Whether the postings of its terms name all memories that meet it. */
+function isOfTerms({ range, packs }: Condition): boolean {
+  return range === undefined && packs === undefined;
+}
+
+/** @param among The only memories that will be tested. */
+function testOf(table: MemoryTable, { terms, range, packs }: Condition, among: OrdinalSet | undefined): Filter {
+  const { comparableFields } = table;
+  const unpacked: Filter =
+    range === undefined ? holdsAny(table, terms, among) : (ordinal) => comparableFields.some(ordinal, range.includes);
+  return packs === undefined ? unpacked : (ordinal) => unpacked(ordinal) || packs.isMetBy(ordinal);
+}
+
 /** Makes members of the memories that meet one condition, and returns that one. Undefined if too many meet each. */
-function enumerate(table: MemoryTable, cue: Cue, conditions: Conditions): Terms | InRange | 'time' | undefined {
-  const isFew = (terms: Terms): boolean =>
+function enumerate(table: MemoryTable, cue: Cue, { wanted }: Conditions): Condition | 'time' | undefined {
+  const isFew = ({ terms }: Condition): boolean =>
     terms.length === 1
       ? table.postings.column(terms[0]!) === undefined
       : postingsOf(table, terms) <= metShare * table.size;
-  const [fewest] = conditions.wanted.filter(isFew).sort((a, b) => postingsOf(table, a) - postingsOf(table, b));
+  const candidates = wanted.filter(isOfTerms).filter(isFew);
+  const [fewest] = candidates.sort((a, b) => postingsOf(table, a.terms) - postingsOf(table, b.terms));
   const count = (cue.afterMs ?? cue.beforeMs) === undefined ? Infinity : countInTime(table, cue);
-  if (count <= narrowShare * table.size && (fewest === undefined || count < postingsOf(table, fewest))) {
+  if (count <= narrowShare * table.size && (fewest === undefined || count < postingsOf(table, fewest.terms))) {
     members.begin(table.ordinalsEnd, count);
     for (const ordinal of inTime(table, cue)) members.add(ordinal);
     return 'time';
   }
   if (fewest !== undefined) {
-    enumerateHolders(table, fewest);
+    enumerateHolders(table, fewest.terms);
     return fewest;
   }
-  // Last, because finding the terms of a range is a pass over the vocabulary.
-  for (const range of conditions.ranges) {
-    const terms = termsIn(table, range);
-    if (terms === undefined) continue;
-    enumerateHolders(table, terms);
-    return range;
-  }
-  return undefined;
+  // Last, because a range takes a pass over the vocabulary, and packs take one over their memories.
+  return wanted.find((condition) => !isOfTerms(condition) && enumerateIfFew(table, condition));
 }
 
-function enumerateHolders(table: MemoryTable, terms: Terms): void {
-  members.begin(table.ordinalsEnd, postingsOf(table, terms));
+/** Returns false if too many memories meet the condition. */
+function enumerateIfFew(table: MemoryTable, condition: Condition): boolean {
+  const { range, packs } = condition;
+  const terms = range === undefined ? condition.terms : termsIn(table, range);
+  if (terms === undefined) return false;
+  const room = metShare * table.size - postingsOf(table, terms);
+  if (room < 0) return false;
+  const packed = packs === undefined ? [] : meetingInPacks(table, packs, room);
+  if (packed === undefined) return false;
+  enumerateHolders(table, terms, packed);
+  return true;
+}
+
+/** Undefined if there are more than `countMax`. A memory may be named twice. */
+function meetingInPacks({ postings }: MemoryTable, { marks, isMetBy }: Packs, countMax: number): number[] | undefined {
+  const ordinals: number[] = [];
+  for (const mark of marks) {
+    const holders = postings.of(mark);
+    for (let at = 0; at < holders.length && ordinals.length <= countMax; at++)
+      if (isMetBy(ordinalIn(holders[at]!))) ordinals.push(ordinalIn(holders[at]!));
+  }
+  return ordinals.length <= countMax ? ordinals : undefined;
+}
+
+function enumerateHolders(table: MemoryTable, terms: Terms, others: readonly number[] = []): void {
+  members.begin(table.ordinalsEnd, postingsOf(table, terms) + others.length);
   for (const term of terms) addMembers(table.postings.of(term));
+  for (const ordinal of others) if (!members.has(ordinal)) members.add(ordinal);
 }
 
 function addMembers(postings: Uint32Array): void {
@@ -132,19 +184,15 @@ function addMembers(postings: Uint32Array): void {
 }
 
 /** Undefined if too many memories have them. */
-function termsIn({ postings, size }: MemoryTable, range: InRange): Terms | undefined {
+function termsIn({ postings, size }: MemoryTable, { next }: FieldsInRange): Terms | undefined {
   const terms: number[] = [];
   let total = 0;
-  for (const { next } of range)
-    for (let term = next(0); term >= 0; term = next(term + 1)) {
-      if ((total += postings.count(term)) > metShare * size) return undefined;
-      terms.push(term);
-    }
+  for (let term = next(0); term >= 0; term = next(term + 1)) {
+    total += postings.count(term);
+    if (total > metShare * size) return undefined;
+    terms.push(term);
+  }
   return terms;
-}
-
-function* allOf(range: InRange): Iterable<number> {
-  for (const { next } of range) for (let term = next(0); term >= 0; term = next(term + 1)) yield term;
 }
 
 function postingsOf({ postings }: MemoryTable, terms: Terms): number {
@@ -156,13 +204,13 @@ export function passes(filter: MemoryFilter, memory: Memory): boolean {
   const { afterMs = -Infinity, beforeMs = Infinity, metadata, match } = filter;
   if (memory.whenMs < afterMs || memory.whenMs >= beforeMs) return false;
   if ((metadata ?? match) === undefined) return true;
-  return fieldsFilter(filter)(fieldsOf(memory.metadata, Object.keys({ ...metadata, ...match })));
+  return testsOf(metadata, match).every((test) => valueMeets(test, memory.metadata?.[test.key]));
 }
 
 /** Whether the fields of a memory pass `metadata` and `match`. */
 export function fieldsFilter({ metadata, match }: MemoryFilter): (fields: readonly string[]) => boolean {
-  const [required, tests] = [fieldsOf(metadata), testsOf(match)];
-  return (fields) => required.every((field) => fields.includes(field)) && tests.every((test) => meets(test, fields));
+  const tests = testsOf(metadata, match).map(fieldsTest);
+  return (fields) => tests.every((meets) => meets(fields));
 }
 
 function both(a: Filter, b: Filter): Filter {

@@ -1,8 +1,9 @@
 /** What Engram reads in the metadata of a memory: values to filter by, and the keys that have an effect. */
 import { EngramError, type MemoryId } from '@engram/kernel';
 import { describeValue, isMemoryId, isWellFormed, parseRfc3339, utf8Length } from '@engram/kernel/internal/core';
-import { fractionsField, fractionsMark, memberField, valueField } from './match/fields.js';
-import { isFraction, packFractions } from './match/fractions.js';
+import { memberField, valueField } from './match/fields.js';
+import type { Scalar } from './match/magnitude.js';
+import { packsOfArray, packsOfFurtherKeys, type FurtherValue } from './match/packs.js';
 import { metadataKeys } from './reserved-names.js';
 import type { Memory } from './memory.js';
 
@@ -17,43 +18,43 @@ export const metadataFilterLimits = { keysMax: 16, charactersMax: 255 } as const
 
 const none: readonly never[] = [];
 
-/** The fractions of a longer array are packed into one field. */
+/** The members of a longer array are packed. */
 const shortArrayMax = 64;
+/** So are the values of further keys, in the order of their names. */
+const leadingKeysMax = 64;
 
-/**
- * All that a filter can ask for, as `match/fields.ts` spells it.
- *
- * @param keys Only under these.
- */
-export function fieldsOf(metadata: Memory['metadata'], keys?: readonly string[]): readonly string[] {
+/** All that a filter can ask for, as `match/fields.ts` spells it. The order of the keys does not matter. */
+export function fieldsOf(metadata: Memory['metadata']): readonly string[] {
   if (metadata === undefined) return none;
+  const keys = Object.keys(metadata);
+  if (keys.length > leadingKeysMax) keys.sort();
   const fields: string[] = [];
-  for (const key of keys ?? Object.keys(metadata)) {
+  const further: FurtherValue[] = [];
+  for (let at = 0; at < keys.length; at++) {
+    const key = keys[at]!;
     if (key.includes('=') || !isShortScalar(key)) continue;
     const value = metadata[key];
-    if (isShortScalar(value)) fields.push(valueField(key, String(value)));
-    else if (Array.isArray(value)) addMembers(fields, key, value);
+    const isLeading = at < leadingKeysMax;
+    if (isShortScalar(value)) {
+      if (isLeading) fields.push(valueField(key, String(value)));
+      else further.push({ key, value, isMember: false });
+    } else if (Array.isArray(value)) {
+      const members = (value as unknown[]).filter(isShortScalar);
+      if (value.length > shortArrayMax) fields.push(...packsOfArray(key, members));
+      else if (isLeading) fields.push(...members.map((member) => memberField(key, String(member))));
+      else further.push(...members.map((member) => ({ key, value: member, isMember: true })));
+    }
   }
-  return fields;
-}
-
-function addMembers(fields: string[], key: string, members: readonly unknown[]): void {
-  const isLong = members.length > shortArrayMax;
-  const fractions: number[] = [];
-  for (const member of isLong ? new Set(members) : members) {
-    if (isLong && isFraction(member)) fractions.push(member);
-    else if (isShortScalar(member)) fields.push(memberField(key, String(member)));
-  }
-  if (fractions.length > 0) fields.push(fractionsMark(key), fractionsField(key, packFractions(fractions)));
+  return further.length === 0 ? fields : fields.concat(packsOfFurtherKeys(further));
 }
 
 /** A filter refuses other values. A range may be much shorter than the value that meets it, so the key does not count here. */
-function isShortScalar(value: unknown): value is string | number | boolean {
+export function isShortScalar(value: unknown): value is Scalar {
   if (typeof value === 'string') return value.length <= metadataFilterLimits.charactersMax;
   return typeof value === 'number' || typeof value === 'boolean';
 }
 
-/** An upper bound for the number of `fieldsOf`, which takes less time. */
+/** The number of values and members, a measure of the work for `fieldsOf`. */
 export function countValues(metadata: Memory['metadata']): number {
   let count = 0;
   for (const value of Object.values(metadata ?? {})) count += Array.isArray(value) ? value.length : 1;

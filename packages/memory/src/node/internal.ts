@@ -42,3 +42,4 @@ export {
 } from './keyed/version-ids.js';
 export { versionOfReceipt } from './keyed/receipts.js';
 export { defaultSpace } from './store-contract.js';
+export { threadRamBytes } from './thread-ram.js';

@@ -52,7 +52,7 @@ export class StoreCapacity {
       if (isIntact(known) && Buffer.compare(known, memoryRecord.encode(memory)) !== 0) throw idConflict(space, id);
       return;
     }
-    this.#indexes.checkRoom();
+    this.#indexes.checkRoom(space);
     if ((state?.index.terms ?? 0) > termsOfSpaceMax) throw exhausted('different words in a space', termsOfSpaceMax);
     this.#admitKey(space, id);
     const roomLeft = this.#spaces.totals.memories < this.#options.maxMemories || this.#replacesMemory(space, id);
@@ -82,7 +82,7 @@ export class StoreCapacity {
   }
 
   #admitSpace(space: SpaceId): void {
-    if (!this.#spaces.has(space)) this.#indexes.checkRoom();
+    if (!this.#spaces.has(space)) this.#indexes.checkRoom(space);
     if (!this.#spaces.has(space) && this.#spaces.size >= this.#options.maxSpaces)
       throw exhausted('spaces', this.#options.maxSpaces);
   }

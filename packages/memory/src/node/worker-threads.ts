@@ -12,6 +12,7 @@ import type { RecallThreads } from './recall/pooled-recalls.js';
 import type { FileJob, FileWrite } from './segments/file-write.js';
 import type { WriterPort } from './segments/writer-port.js';
 import { suitsThread, WriterThread, type WriterThreadHost } from './segments/writer-thread.js';
+import { countThread } from './thread-ram.js';
 
 /** What a thread does. It is also its name. */
 type Role =
@@ -60,13 +61,15 @@ function startWorker(role: Role): Worker {
   const entry = entryBeside(import.meta.url);
   // The sources need the loader of this process.
   const isSource = entry.pathname.endsWith('.ts');
-  return new Worker(entry, {
+  const worker = new Worker(entry, {
     name: role.name,
     workerData: { ...role, avoidsWebAssembly: avoidsWebAssembly() } satisfies WorkerData,
     transferList: 'port' in role ? [role.port] : [],
     execArgv: isSource ? process.execArgv.filter((flag) => flag.startsWith('--import=')) : [],
     resourceLimits,
   });
+  countThread(worker);
+  return worker;
 }
 
 /** The thread keeps the process alive only while it starts or has a job. */

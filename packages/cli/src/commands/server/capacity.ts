@@ -118,6 +118,7 @@ function needsOf(options: CapacityOptions, found: Partial<Needs>, slowness: numb
     backups,
     archiveSeconds: archive / 1_000,
     slowness,
+    ...(found.present && { present: found.present }),
   };
 }
 

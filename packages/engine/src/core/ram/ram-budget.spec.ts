@@ -79,3 +79,10 @@ test('a node is nearly full from 78 % of its tightest limit on', () => {
     [1, used, 2].map((usedBytes) => ({ kind: 'cgroup', limitBytes: 1_000, usedBytes }) as const);
   expect([779, 780].map((used) => isNearlyFull(readings(used)))).toEqual([false, true]);
 });
+
+test('a node that lacks an index is low while it has room for other spaces, and full once it has none', () => {
+  const { budget, observe } = budgetOf();
+  observe(95, 50);
+  const levels = [95, 40, 79, 80].map((used) => (observe(used, 50, 1), budget.level));
+  expect(levels).toEqual(['full', 'low', 'low', 'full']);
+});

@@ -11,7 +11,10 @@ export interface RamReading {
   readonly usedBytes: number;
 }
 
-/** `low`: the node warns and gets no further replicas. `full`: it also refuses stores. */
+/**
+ * `low`: the node warns and gets no further replicas. A node that lacks an index is at least `low`, and refuses stores in that space.
+ * `full`: it refuses all stores.
+ */
 export type RamLevel = 'ok' | 'low' | 'full';
 
 /** The state of a node at one moment. */
@@ -87,7 +90,7 @@ export class RamBudget {
     if (share < ramShares.rebuildUpTo) this.#shareDropped = 0;
     const dropsFrom = Math.min(Math.max(ramShares.drop, this.#shareDropped + growthMin), ramShares.dropAlways);
     const mustDrop = share >= dropsFrom;
-    this.#level = this.#nextLevel(share, observation, mustDrop || unindexed > 0);
+    this.#level = this.#nextLevel(share, observation, mustDrop);
     if (mustDrop) {
       this.#shareDropped = share;
       this.#roomDropped = roomOf(readings);
@@ -124,7 +127,7 @@ export class RamBudget {
     return this.#dataBytesWhenFull === undefined ? ramShares.full : ramShares.rebuildUpTo;
   }
 
-  #nextLevel(share: number, { dataBytes }: RamObservation, isOverLimit: boolean): RamLevel {
+  #nextLevel(share: number, { dataBytes, unindexed }: RamObservation, isOverLimit: boolean): RamLevel {
     this.#dataBytesMost = share < ramShares.low ? dataBytes : Math.max(this.#dataBytesMost, dataBytes);
     if (isOverLimit) {
       this.#dataBytesWhenFull = Math.max(this.#dataBytesWhenFull ?? 0, dataBytes);
@@ -134,6 +137,7 @@ export class RamBudget {
     else if (share >= ramShares.full) this.#dataBytesWhenFull ??= this.#dataBytesMost;
     const allowed = this.#level === 'full' ? 1 - forgottenMin : 1;
     if (dataBytes >= allowed * (this.#dataBytesWhenFull ?? Infinity)) return 'full';
+    if (unindexed > 0) return 'low';
     return share >= ramShares.low - (this.#level === 'ok' ? 0 : hysteresis) ? 'low' : 'ok';
   }
 }

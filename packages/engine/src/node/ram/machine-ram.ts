@@ -5,7 +5,8 @@ import { setImmediate } from 'node:timers/promises';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { Log } from '@engram/kernel';
-import { limitAllocations } from '@engram/memory/internal/node';
+import { isOutOfDescriptors } from '@engram/kernel/internal/node';
+import { limitAllocations, threadRamBytes } from '@engram/memory/internal/node';
 import { avoidWebAssembly, webAssemblyUse } from '@engram/memory/internal/web-assembly';
 import { isNearlyFull, ramShares, type RamReading } from '../../core/ram/ram-budget.js';
 import type { RamHost } from './ram-guard.js';
@@ -42,13 +43,23 @@ export function machineRam(configuredBytes = Infinity, log?: Pick<Log, 'warn'>, 
   const codeBytes = codeRangeBytes(read);
   let limits: ProcessLimits;
   let limitsAtMs = -Infinity;
-  const readings = (): RamReading[] => {
+  const measure = (): RamReading[] => {
     if (performance.now() - limitsAtMs >= limitsLastMs) {
       const cgroup = Math.min(cgroupLimit(read), limitIn(process.constrainedMemory()));
       limits = { configured: configuredBytes, cgroup, physical: limitIn(totalmem()), ...resourceLimits(read) };
       limitsAtMs = performance.now();
     }
     return readingsOf(limits, processUsage(read) ?? estimatedUsage(), codeBytes);
+  };
+  let latest = measure();
+  /** The files of `/proc` need a descriptor. While none is left, the latest readings stand. */
+  const readings = (): RamReading[] => {
+    try {
+      latest = measure();
+    } catch (error) {
+      if (!isOutOfDescriptors(error)) throw error;
+    }
+    return latest;
   };
   if (resourceLimits(read).address_rlimit < Infinity) avoidWebAssembly();
   const logged = new Set<string>();
@@ -91,7 +102,8 @@ function readText(path: string): string | undefined {
   if (process.platform !== 'linux') return undefined;
   try {
     return readFileSync(path, 'latin1');
-  } catch {
+  } catch (error) {
+    if (isOutOfDescriptors(error)) throw error;
     return undefined;
   }
 }
@@ -103,7 +115,7 @@ function readText(path: string): string | undefined {
 function estimatedUsage(): ProcessUsage {
   const { rss, heapTotal, external, arrayBuffers } = process.memoryUsage();
   const buffers = Math.max(external, arrayBuffers) + webAssemblyUse().sharedBytes;
-  const anonymous = Math.min(rss, heapTotal + buffers + outsideV8Bytes);
+  const anonymous = Math.min(rss, heapTotal + buffers + threadRamBytes() + outsideV8Bytes);
   return { anonymous, data: anonymous, addressSpace: anonymous };
 }
 

@@ -92,13 +92,15 @@ export class RamGuard implements RamKeeper {
   get shortage(): string | undefined {
     const { level, unindexed } = this.status();
     if (level === 'ok') return undefined;
-    if (level === 'low' && shareOf(tightestOf(this.#readings)) >= ramShares.full)
+    if (unindexed > 0) {
+      const spaces = unindexed === 1 ? '1 space' : `${unindexed} spaces`;
+      const where = level === 'full' ? '' : ' there';
+      return `RAM is too small for the recall index of ${spaces}: without it, ${this.#usage()}; stores are refused${where}`;
+    }
+    if (level === 'full') return `RAM is full: ${this.#usage()}; stores are refused`;
+    if (shareOf(tightestOf(this.#readings)) >= ramShares.full)
       return `RAM is running low: ${this.#usage()}; stores only reuse the room of forgotten memories`;
-    if (level === 'low')
-      return `RAM is running low: ${this.#usage()}; stores are refused at ${percent(ramShares.full)}`;
-    if (unindexed === 0) return `RAM is full: ${this.#usage()}; stores are refused`;
-    const spaces = unindexed === 1 ? '1 space' : `${unindexed} spaces`;
-    return `RAM is too small for the recall index of ${spaces}: without it, ${this.#usage()}; stores are refused`;
+    return `RAM is running low: ${this.#usage()}; stores are refused at ${percent(ramShares.full)}`;
   }
 
   refusal(): EngramError {

@@ -1,5 +1,6 @@
 import { totalmem } from 'node:os';
 import { limitAllocations } from '@engram/memory/internal/node';
+import { threadRamBytes } from '@engram/memory/internal/node';
 import { webAssemblyUse } from '@engram/memory/internal/web-assembly';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { machineRam } from './machine-ram.js';
@@ -98,6 +99,6 @@ test('without the files of Linux, heap and buffers count once, up to the residen
     usage.mockReturnValue({ rss, heapTotal: 100, heapUsed: 1, external, arrayBuffers });
     return machineRam(undefined, undefined, reader({})).read({ ramBytes: () => 0 })[0]!.usedBytes;
   };
-  const others = 64 * MiB + webAssemblyUse().sharedBytes;
+  const others = 64 * MiB + webAssemblyUse().sharedBytes + threadRamBytes();
   expect([used(2 ** 50, 20, 3), used(2 ** 50, 3, 30), used(9, 3, 3)]).toEqual([others + 120, others + 130, 9]);
 });

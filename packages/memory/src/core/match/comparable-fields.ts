@@ -6,8 +6,8 @@ import type { ImagePart, ImageReader, ImageWriter } from '../table/table-image.j
 const cellClass = sliceClassFor(2);
 
 /**
- * For each memory, the terms of its fields that are numbers or times. A range can cover most terms of a space, so testing a few
- * memories must not go through the postings. Empty while no memory has such a field.
+ * For each memory, the terms of its fields that are numbers or times, or else those of its packs. A range can cover most terms of a
+ * space, so testing a few memories must not go through the postings. Empty while no memory has such a field.
  */
 export class ComparableFields implements ImagePart {
   readonly #slices: Slices;

@@ -1,10 +1,9 @@
-import { mix32 } from '@engram/kernel/internal/core';
 import { grown } from '../growable.js';
 import type { StringTable } from '../postings/string-table.js';
 import type { ImagePart, ImageReader, ImageWriter } from '../table/table-image.js';
-import { fractionsField, hasFractions, keyIn, textIn } from './fields.js';
-import { hasFractionWithin } from './fractions.js';
+import { hashOfName, isPack, keyIn, labelIn, textIn } from './fields.js';
 import { isWithin, magnitudeOf, type Range } from './magnitude.js';
+import { findsInPack, hashesInPack, type PackSearch } from './packs.js';
 
 /** The fields of one key whose values are in a range. Valid until the vocabulary changes. */
 export interface FieldsInRange {
@@ -13,10 +12,11 @@ export interface FieldsInRange {
   readonly next: (from: number) => number;
 }
 
-/** In place of a `Magnitude`. */
-const packedFractions = { scale: 3, size: 0 } as const;
+/** In place of the scale of a `Magnitude`. */
+const packScale = 3;
+const scaleBits = 0b11;
 
-/** The numbers and times in the fields of a vocabulary, by term, so that a range parses no text. Empty while there is none. */
+/** The numbers, times and packs among the fields of a vocabulary, by term, so that a filter parses no text. Empty while there is none. */
 export class FieldMagnitudes implements ImagePart {
   readonly #terms: StringTable;
   /** See `markOf`. 0 for any other term. */
@@ -28,20 +28,27 @@ export class FieldMagnitudes implements ImagePart {
   }
 
   added(term: number, field: string): void {
-    const magnitude = hasFractions(field) ? packedFractions : magnitudeOf(textIn(field));
+    if (isPack(field)) return this.#mark(term, markOf(labelIn(field), packScale));
+    const magnitude = magnitudeOf(textIn(field));
     if (magnitude === undefined) return;
     this.#sizes = grown(this.#sizes, term + 1);
-    this.#marks = grown(this.#marks, term + 1);
-    this.#marks[term] = markOf(keyIn(field), magnitude.scale);
+    this.#mark(term, markOf(keyIn(field), magnitude.scale));
     this.#sizes[term] = magnitude.size;
   }
 
   removed(term: number): void {
-    if (this.has(term)) this.#marks[term] = this.#sizes[term] = 0;
+    if (!this.has(term)) return;
+    if (!this.isPack(term)) this.#sizes[term] = 0;
+    this.#marks[term] = 0;
   }
 
+  /** Whether the term is a number, a time or a pack. */
   has(term: number): boolean {
     return term < this.#marks.length && this.#marks[term] !== 0;
+  }
+
+  isPack(term: number): boolean {
+    return (this.#marks[term]! & scaleBits) === packScale;
   }
 
   inRange(key: string, range: Range): FieldsInRange {
@@ -57,20 +64,21 @@ export class FieldMagnitudes implements ImagePart {
     return { includes, next };
   }
 
-  /** The packed fractions of a key that have a member in one of the ranges. */
-  withFractionsIn(key: string, ranges: readonly Range[]): FieldsInRange {
-    const [marks, mark] = [this.#marks, markOf(key, packedFractions.scale)];
-    const beginning = fractionsField(key, '');
-    const includes = (term: number): boolean =>
-      marks[term] === mark &&
-      this.#beginsWith(term, beginning) &&
-      ranges.some((range) => hasFractionWithin(this.#terms.letters(term), beginning.length, range));
-    const next = (from: number): number => {
-      let term = marks.indexOf(mark, from);
-      while (term >= 0 && !includes(term)) term = marks.indexOf(mark, term + 1);
-      return term;
+  /** Returns whether one of the searches finds something in a pack. Valid until the vocabulary changes. */
+  packTest(searches: readonly PackSearch[]): (term: number) => boolean {
+    const marks = this.#marks;
+    const sought = searches.map(({ label }) => markOf(label, packScale));
+    return (term) => {
+      if (!sought.includes(marks[term]!)) return false;
+      const { characters, start } = this.#terms.letters(term);
+      return findsInPack(searches, characters, start);
     };
-    return { includes, next };
+  }
+
+  /** See `hashesInPack`. */
+  hashesOfPack(term: number): Int32Array | undefined {
+    const { characters, start } = this.#terms.letters(term);
+    return hashesInPack(characters, start);
   }
 
   get bytes(): number {
@@ -83,6 +91,11 @@ export class FieldMagnitudes implements ImagePart {
 
   readFrom(image: ImageReader): void {
     [this.#marks, this.#sizes] = [image.array(this.#marks), image.array(this.#sizes)];
+  }
+
+  #mark(term: number, mark: number): void {
+    this.#marks = grown(this.#marks, term + 1);
+    this.#marks[term] = mark;
   }
 
   #beginsWith(term: number, text: string): boolean {
@@ -99,9 +112,7 @@ function nextWithin(marks: Uint16Array, sizes: Float64Array, mark: number, range
   return -1;
 }
 
-/** The scale in two bits, below a hash of the key. So a range seldom reads the text of a field of another key. */
-function markOf(key: string, scale: number): number {
-  let hash = 0;
-  for (let at = 0; at < key.length; at++) hash = mix32(hash ^ key.charCodeAt(at));
-  return (hash & 0xfffc) | scale;
+/** The scale in two bits, below a hash of the key or label. So a filter seldom reads the text of a field that it does not seek. */
+function markOf(name: string, scale: number): number {
+  return (hashOfName(name) & 0xfffc) | scale;
 }

@@ -1,9 +1,9 @@
 import { EngramError } from '@engram/kernel';
 import { describeValue } from '@engram/kernel/internal/core';
-import { complaintAbout, metadataFilterLimits } from '../metadata.js';
-import { hasFractions, keyIn, memberField, textIn, valueField } from './fields.js';
-import { hasFractionWithin, rangesOfFractions } from './fractions.js';
-import { isWithin, magnitudeOf, type Range } from './magnitude.js';
+import { complaintAbout, isShortScalar, metadataFilterLimits, type MetadataFilter } from '../metadata.js';
+import { isPack, keyIn, soughtFields, textIn, type SoughtValues } from './fields.js';
+import { isWithin, magnitudeOf, magnitudeOfValue, type Magnitude, type Range, type Scalar } from './magnitude.js';
+import { findsInPack, searchesFor, type PackSearch } from './packs.js';
 
 /**
  * What the value under one key must meet. All given operators apply together. Values are compared as texts, so `3` equals `"3"`,
@@ -31,30 +31,31 @@ export interface Condition {
 /** Conditions for keys at the top level of the metadata, such as `{ score: { gte: 3 } }`. A memory must meet all. */
 export type Match = Readonly<Record<string, Condition>>;
 
-/** A part of a match, in the fields of the index. */
+/** A part of a filter. */
 export type FieldTest =
-  | {
-      readonly kind: 'any' | 'none';
-      readonly key: string;
-      readonly fields: readonly string[];
-      /** Those of the values that may be among packed fractions. */
-      readonly fractions: readonly Range[];
-    }
+  | ({ readonly kind: 'any' | 'none' } & SoughtValues)
   | { readonly kind: 'range'; readonly key: string; readonly range: Range };
 
 const bounds = ['gt', 'gte', 'lt', 'lte'] as const;
 const operators: readonly string[] = ['eq', 'ne', 'in', 'nin', ...bounds];
 const valuesMax = 100;
 
-/** The match must have been checked. */
-export function testsOf(match: Match = {}): readonly FieldTest[] {
+/** Both must have been checked. */
+export function testsOf(metadata: MetadataFilter = {}, match: Match = {}): readonly FieldTest[] {
+  const ofMetadata = Object.entries(metadata).map(
+    ([key, value]): FieldTest => ({ kind: 'any', key, texts: [String(value)], seesMembers: false }),
+  );
+  return ofMetadata.concat(testsOfMatch(match));
+}
+
+function testsOfMatch(match: Match): FieldTest[] {
   return Object.entries(match).flatMap(([key, condition]) => {
     const { eq, in: oneOf, ne, nin = [] } = condition;
     const testOf = (kind: 'any' | 'none', values: readonly unknown[]): FieldTest => ({
       kind,
       key,
-      fields: values.flatMap((value) => [valueField(key, String(value)), memberField(key, String(value))]),
-      fractions: rangesOfFractions(values),
+      texts: values.map(String),
+      seesMembers: true,
     });
     const excluded = ne === undefined ? nin : [ne, ...nin];
     const range = rangeOf(condition);
@@ -67,20 +68,41 @@ export function testsOf(match: Match = {}): readonly FieldTest[] {
   });
 }
 
-/** Whether a memory with these fields passes. */
-export function meets(test: FieldTest, fields: readonly string[]): boolean {
-  return fields.some((field) => isSought(test, field)) === (test.kind !== 'none');
+/** Whether a memory passes that has this under the key of the test. No fingerprint takes part. */
+export function valueMeets(test: FieldTest, value: unknown): boolean {
+  const seesMembers = test.kind === 'range' || test.seesMembers;
+  const values = seesMembers && Array.isArray(value) ? (value as unknown[]) : [value];
+  if (test.kind === 'range')
+    return values.some((each) => isShortScalar(each) && isInRange(test.range, magnitudeOfValue(each)));
+  const sought = new Set<unknown>(test.texts.flatMap(valuesWithText));
+  return values.some((each) => sought.has(each)) === (test.kind === 'any');
 }
 
-function isSought(test: FieldTest, field: string): boolean {
-  if (keyIn(field) !== test.key) return false;
-  if (hasFractions(field)) {
-    const ranges = test.kind === 'range' ? [test.range] : test.fractions;
-    return ranges.some((range) => hasFractionWithin(textIn(field), 0, range));
-  }
-  if (test.kind !== 'range') return test.fields.includes(field);
-  const magnitude = magnitudeOf(textIn(field));
-  return magnitude?.scale === test.range.scale && isWithin(test.range, magnitude.size);
+/** Writing each number of an array as a text would take ten times as long. */
+function valuesWithText(text: string): Scalar[] {
+  return [text, Number(text), true, false].filter((value) => String(value) === text);
+}
+
+/** Returns the same test for the `fieldsOf` a memory. */
+export function fieldsTest(test: FieldTest): (fields: readonly string[]) => boolean {
+  const sought = new Set(test.kind === 'range' ? [] : soughtFields(test));
+  let searches: readonly PackSearch[] | undefined;
+  const isSought = (field: string): boolean => {
+    if (isPack(field)) return findsInPack((searches ??= searchesFor(test)), unitsOf(field), 0);
+    if (keyIn(field) !== test.key) return false;
+    return test.kind === 'range' ? isInRange(test.range, magnitudeOf(textIn(field))) : sought.has(field);
+  };
+  return (fields) => fields.some(isSought) === (test.kind !== 'none');
+}
+
+function unitsOf(text: string): Uint16Array {
+  const units = new Uint16Array(text.length);
+  for (let at = 0; at < text.length; at++) units[at] = text.charCodeAt(at);
+  return units;
+}
+
+function isInRange(range: Range, magnitude: Magnitude | undefined): boolean {
+  return magnitude?.scale === range.scale && isWithin(range, magnitude.size);
 }
 
 function rangeOf(condition: Condition): Range | undefined {

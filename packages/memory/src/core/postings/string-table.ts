@@ -170,7 +170,7 @@ export class StringTable implements ImagePart {
   }
 
   /** Valid until the next call. */
-  letters(number: number): Letters {
+  letters(number: number): Readonly<StoredLetters> {
     const letters = this.#letters;
     letters.characters = this.#characters;
     letters.start = this.#starts[number]!;

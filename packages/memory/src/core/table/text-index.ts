@@ -1,6 +1,7 @@
 import { assert } from '@engram/kernel/internal/core';
 import { grown, rowsAtFirst } from '../growable.js';
 import { ComparableFields } from '../match/comparable-fields.js';
+import { PackSignatures } from '../match/pack-signatures.js';
 import { columnHoldersMin, packPosting, Postings } from '../postings/postings.js';
 import { Slices } from '../postings/slices.js';
 import { StopWordSets } from '../postings/stop-word-sets.js';
@@ -29,6 +30,8 @@ export class TextIndex implements ImagePart {
   readonly #slices = new Slices();
   readonly postings: Postings;
   readonly comparableFields = new ComparableFields(this.#slices);
+  readonly packs = new ComparableFields(this.#slices);
+  readonly signatures = new PackSignatures(this.#slices);
   readonly #termLists = new TermLists(this.#slices);
   readonly stopWords = new StopWordSets();
   /** Number of words in the content, repetitions included: the document length in BM25. At most `wordsMax`. */
@@ -118,7 +121,7 @@ export class TextIndex implements ImagePart {
     for (let term = vocabulary.end - 1; term >= 0; term--) {
       if (postings.count(term) === 0) continue;
       postings.removeAll(term, ordinals);
-      if (postings.count(term) === 0) vocabulary.release(term);
+      if (postings.count(term) === 0) this.#release(term);
     }
     for (const ordinal of ordinals) this.#clear(ordinal);
     // The next memories take their ordinals before their texts would begin a sweep.
@@ -132,8 +135,8 @@ export class TextIndex implements ImagePart {
   }
 
   get bytes(): number {
-    const { wordCounts, postings, vocabulary, stopWords, comparableFields } = this;
-    const parts = [this.#slices, postings, vocabulary, stopWords, comparableFields, this.#termLists];
+    const { wordCounts, postings, vocabulary, stopWords, comparableFields, packs, signatures } = this;
+    const parts = [this.#slices, postings, vocabulary, stopWords, comparableFields, packs, signatures, this.#termLists];
     return parts.reduce((sum, { bytes }) => sum + bytes, wordCounts.byteLength + this.traits.byteLength);
   }
 
@@ -154,7 +157,8 @@ export class TextIndex implements ImagePart {
 
   /** The slices are last, because they get another array most often. */
   get #parts(): readonly ImagePart[] {
-    return [this.vocabulary, this.stopWords, this.comparableFields, this.#termLists, this.postings, this.#slices];
+    const { vocabulary, stopWords, comparableFields, packs, signatures, postings } = this;
+    return [vocabulary, stopWords, comparableFields, packs, signatures, this.#termLists, postings, this.#slices];
   }
 
   #sweepSome(): boolean {
@@ -228,13 +232,19 @@ export class TextIndex implements ImagePart {
 
   readonly #removeTerm = (term: number, ordinal: number): void => {
     this.postings.remove(term, ordinal);
-    if (this.postings.count(term) === 0) this.vocabulary.release(term);
+    if (this.postings.count(term) === 0) this.#release(term);
   };
+
+  #release(term: number): void {
+    this.signatures.remove(term);
+    this.vocabulary.release(term);
+  }
 
   /** For a memory that no term counts any more. */
   #clear(ordinal: number): void {
     this.stopWords.clear(ordinal);
     this.comparableFields.clear(ordinal);
+    this.packs.clear(ordinal);
     this.#termLists.clear(ordinal);
     this.#count(-1, -this.wordCounts[ordinal]!);
     this.#countTraits(ordinal, -1);
@@ -257,7 +267,12 @@ export class TextIndex implements ImagePart {
   }
 
   #noteField(term: number, ordinal: number): void {
-    if (this.vocabulary.magnitudes.has(term)) this.comparableFields.add(ordinal, term);
+    const { magnitudes } = this.vocabulary;
+    if (!magnitudes.has(term)) return;
+    if (!magnitudes.isPack(term)) return this.comparableFields.add(ordinal, term);
+    this.packs.add(ordinal, term);
+    const hashes = this.signatures.has(term) ? undefined : magnitudes.hashesOfPack(term);
+    if (hashes !== undefined) this.signatures.add(term, hashes);
   }
 
   #noteTraits(ordinal: number, sum: number): void {

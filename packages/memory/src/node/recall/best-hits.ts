@@ -6,7 +6,7 @@ import type { StoreHit, StoreRecall } from '../store-contract.js';
 /** The record of a hit, as its search saw it. */
 export interface HitRecord {
   readonly bytes: number;
-  /** Undefined for a damaged record. */
+  /** Undefined for a damaged record, or one that is no hit after all. */
   decode(): Memory | undefined;
 }
 

@@ -1,4 +1,5 @@
 /** Both ends of the channel to the index thread. The main thread can wait for an answer without a turn of its event loop. */
+import { types } from 'node:util';
 import { MessageChannel, receiveMessageOnPort, type MessagePort, type Worker } from 'node:worker_threads';
 import {
   IndexCopies,
@@ -7,6 +8,7 @@ import {
   type IndexerEvents,
   type IndexJob,
 } from '../../core/backlog/index-jobs.js';
+import { countBuffers } from '../thread-ram.js';
 
 /** What the index thread is started with. */
 export interface IndexPort {
@@ -54,7 +56,7 @@ export function startIndexer(events: IndexerEvents, startWorker: (port: IndexPor
     if (isEnded) return;
     port.unref();
     if ('error' in reply) events.failed(reply.error);
-    else events.answered(reply);
+    else events.answered(counted(reply));
   });
   port.unref();
   return {
@@ -67,7 +69,7 @@ export function startIndexer(events: IndexerEvents, startWorker: (port: IndexPor
       if (reply === undefined) return undefined;
       port.unref();
       if ('error' in reply) throw reply.error;
-      return reply;
+      return counted(reply);
     },
     async end() {
       isEnded = true;
@@ -75,6 +77,13 @@ export function startIndexer(events: IndexerEvents, startWorker: (port: IndexPor
       await worker.terminate();
     },
   };
+}
+
+function counted(answer: IndexAnswer): IndexAnswer {
+  const made = answer.update.arrays.flatMap(([, array]) => (typeof array === 'number' ? [] : [array.buffer]));
+  // The thread's other buffers arrive as copies, which this thread has made.
+  countBuffers(new Set(made.filter((buffer) => types.isSharedArrayBuffer(buffer))));
+  return answer;
 }
 
 function nextReply({ port, replies }: IndexPort, waitMs: number): Reply | undefined {

@@ -344,10 +344,16 @@ test.each([
 test('the backlog of the index thread counts tags and metadata', async () => {
   const { store, table } = await inJob(5_000);
   const { texts } = table.asApplied;
-  const { bytes } = texts;
-  const metadata = Object.fromEntries(range(0, 100).map((at) => [`key${at}`, 'x'.repeat(50)]));
-  apply(store, [stored(500, 'zebra', { metadata, tags: ['y'.repeat(50)] })]);
-  expect(texts.bytes - bytes).toBeGreaterThan(2 * 101 * 50);
+  const bytesWith = (keys) => {
+    const { bytes } = texts;
+    const metadata = Object.fromEntries(range(0, keys).map((at) => [`key${at}`, 'x'.repeat(50)]));
+    apply(store, [stored(500 + keys, 'zebra', { metadata, tags: ['y'.repeat(50)] })]);
+    return texts.bytes - bytes;
+  };
+  const unpacked = bytesWith(64);
+  expect(unpacked).toBeGreaterThan(2 * 65 * 50);
+  // Each further value is a fingerprint of eight bytes.
+  expect(bytesWith(100)).toBeGreaterThan(unpacked + 36 * 8);
 });
 
 const secret = 'xkcdzvbn';

@@ -130,3 +130,17 @@ test('a store without RAM refuses only new memories and new spaces', async () =>
     expect(() => store.checkCapacity(operation)).toThrow('full');
   for (const operation of [stored(large, 1), forgotten(large, 1), policyOf(large)]) store.checkCapacity(operation);
 });
+
+test('a space whose index was dropped refuses new memories until it is rebuilt, and other spaces take them', async () => {
+  const store = await simulatedStore({ ram: { isFull: false, grown: () => undefined } });
+  store.merge([...many(large, 50), stored(small, 0)]);
+  store.indexes.drop(1);
+
+  expect(() => store.checkCapacity(stored(large, 50))).toThrow(
+    expect.objectContaining({ code: 'capacity_exhausted', details: { space: large, resource: 'ram' } }),
+  );
+  for (const taken of [stored(small, 1), stored(parseSpaceId('new'), 1), forgotten(large, 1)])
+    store.checkCapacity(taken);
+  await store.indexes.rebuild(Infinity);
+  store.checkCapacity(stored(large, 50));
+});

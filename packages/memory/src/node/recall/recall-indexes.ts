@@ -7,7 +7,8 @@ import type { SpaceTable } from '../spaces/space-table.js';
 
 /**
  * The recall indexes of a store, which take most of its RAM. They can be dropped and rebuilt from the disk. A space without
- * its index can be written, read and listed, but not recalled, and its pages do not name superseded memories.
+ * its index can be read and listed, but not recalled, and its pages do not name superseded memories. With a `RamKeeper`,
+ * `checkCapacity` refuses its new memories.
  */
 export interface RecallIndexes {
   /** Number of spaces without a complete index. */
@@ -141,9 +142,11 @@ export class StoreIndexes implements RecallIndexes {
     this.#keeper?.grown(this);
   }
 
-  /** Throws while there is no RAM for further memories or spaces. */
-  checkRoom(): void {
-    if (this.#keeper?.isFull === true) throw this.#keeper.refusal();
+  /** Throws while there is no RAM for further memories in the space. Each would put off the return of an index that was dropped. */
+  checkRoom(space: SpaceId): void {
+    if (this.#keeper === undefined) return;
+    if (this.#keeper.isFull) throw this.#keeper.refusal();
+    if (!this.has(space) && !this.#spaces.get(space)!.isRecovering) throw notIndexed(space, 'takes no new memories');
   }
 
   /** The spaces that can be recalled when their turn comes. Throws if there are only others. @param others Receives those. */
@@ -156,7 +159,7 @@ export class StoreIndexes implements RecallIndexes {
         yield space;
       }
     }
-    if (!isAnyIndexed && others.length > 0) throw notIndexed(others[0]!);
+    if (!isAnyIndexed && others.length > 0) throw notIndexed(others[0]!, 'cannot be recalled');
   }
 
   drop(bytes: number): number {
@@ -248,13 +251,13 @@ export class StoreIndexes implements RecallIndexes {
   }
 }
 
-/** The error for a recall from a space whose index was dropped. */
-function notIndexed(space: SpaceId): EngramError {
+/** The error for a space whose index was dropped. */
+function notIndexed(space: SpaceId, effect: string): EngramError {
   return new EngramError(
     'capacity_exhausted',
-    `Space ${space} cannot be recalled on this node: its index does not fit into the RAM.`,
+    `Space ${space} ${effect} on this node: its index does not fit into the RAM.`,
     {
-      hint: 'Its memories can be read, listed, exported and forgotten. Recall returns once enough is forgotten, or the node has more RAM.',
+      hint: 'Its memories can be read, listed, exported and forgotten. The index returns once enough is forgotten, or the node has more RAM.',
       details: { space, resource: 'ram' },
     },
   );

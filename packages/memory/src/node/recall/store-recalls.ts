@@ -3,6 +3,7 @@ import { checkOptions, describeValue } from '@engram/kernel/internal/core';
 import { isOutOfMemory, outOfMemory, type LongWork } from '@engram/kernel/internal/node';
 import { internalOption } from '@engram/kernel/internal/options';
 import type { Cue, RecallOptions, RecallResult } from '../../core/cue.js';
+import { passes } from '../../core/filters.js';
 import type { Memory } from '../../core/memory.js';
 import { readCue, rememberCue, type ReadCue } from '../../core/text/cue-terms.js';
 import { hasRelatedTerms, loadRelatedTerms } from '../../core/text/related-terms.js';
@@ -159,7 +160,7 @@ export class StoreRecalls {
       const state = spaces.get(space);
       // Meanwhile the space may have been deleted, or its index dropped or replaced.
       if (state?.index !== index) return false;
-      this.#take(state, found, recall);
+      this.#take(state, search.cue, found, recall);
       return true;
     };
     // The index may have been replaced during a pause.
@@ -204,7 +205,7 @@ export class StoreRecalls {
       // Checked afterwards, because the changes that a recall applies first can cost the index.
       if (state?.isRecovering === true) return this.#searchNow(search, recall);
       if (!indexes.has(space)) return false;
-      if (state && found) this.#take(state, found, recall);
+      if (state && found) this.#take(state, cue, found, recall);
       return true;
     } catch (error) {
       return searchFailed(error);
@@ -217,9 +218,9 @@ export class StoreRecalls {
   }
 
   /** Must be called before the index changes again. */
-  #take(state: SpaceState, { hits }: RecallResult, { best }: Recall): void {
+  #take(state: SpaceState, cue: Cue, { hits }: RecallResult, { best }: Recall): void {
     this.#source.expectOpen();
-    best.add(state.space, hits, (id) => this.#recordOf(state, id));
+    best.add(state.space, hits, (id) => ifPassing(cue, this.#recordOf(state, id)));
     this.#source.scored.clear();
   }
 
@@ -236,6 +237,16 @@ export class StoreRecalls {
     if (record?.kind !== 'memory') return undefined;
     return { bytes: record.bytes.byteLength, decode: () => source.decode(space, id, record.bytes) };
   }
+}
+
+/** The index knows the texts in packs only by their fingerprints, so the record decides whether a hit passes. */
+function ifPassing(cue: Cue, record: HitRecord | undefined): HitRecord | undefined {
+  if (record === undefined || (cue.metadata ?? cue.match) === undefined) return record;
+  const decode = (): Memory | undefined => {
+    const memory = record.decode();
+    return memory !== undefined && passes(cue, memory) ? memory : undefined;
+  };
+  return { bytes: record.bytes, decode };
 }
 
 /** The index still needs the memory, and the caller may change what it gets. */

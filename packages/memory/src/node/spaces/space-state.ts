@@ -44,6 +44,8 @@ export interface SpaceHost {
   counted(partition: number, memories: number, bytes: number): void;
   /** The spaces whose index was dropped and is not complete yet, in the order in which that happened. */
   readonly unindexed: Set<SpaceState>;
+  /** The spaces that have a policy of their own. */
+  readonly withPolicy: Set<SpaceState>;
   /** Whether the id has the record of a memory. Asked for those that belong in no index. */
   isStored(space: SpaceId, id: MemoryId): boolean;
   /** The memory that an id has now. Undefined for a damaged one. */
@@ -103,7 +105,7 @@ export class SpaceState {
     this.partition = partition;
     this.space = space;
     this.#index = new LazyIndex(host.unread, this);
-    this.#policy = record?.policy ?? {};
+    this.setPolicy(record?.policy ?? {});
     this.#dimension = record?.dimension;
   }
 
@@ -502,6 +504,8 @@ export class SpaceState {
 
   setPolicy(policy: SpacePolicy): void {
     this.#policy = policy;
+    if (policy.ack === undefined && policy.partitionPolicy === undefined) this.#host.withPolicy.delete(this);
+    else this.#host.withPolicy.add(this);
   }
 
   record(): SpaceRecord {

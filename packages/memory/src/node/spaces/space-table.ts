@@ -31,6 +31,18 @@ export interface SpaceDirectory {
    * @param limit @default all
    */
   names(after?: string, limit?: number): SpaceId[];
+  /** The spaces that have an ack level or a partition policy of their own, or whose recall index waits for RAM. @internal */
+  special(): Iterable<SpecialSpace>;
+  /** The other spaces among the first `limit` of these partitions. @internal */
+  ordinary(partitions: readonly number[], limit: number): SpaceId[];
+}
+
+/** @internal */
+export interface SpecialSpace {
+  readonly space: SpaceId;
+  readonly partition: number;
+  readonly policy: SpaceRecord['policy'];
+  readonly isUnindexed: boolean;
 }
 
 type Sums = { -readonly [Key in keyof SpaceTotals]: number };
@@ -47,6 +59,7 @@ export class SpaceTable implements SpaceDirectory {
   /** These two are as in `SpaceHost`. */
   threadsFrom = (): number => Infinity;
   onLost: SpaceHost['onLost'] = () => undefined;
+  readonly #withPolicy = new Set<SpaceState>();
   readonly #states = new Map<SpaceId, SpaceState>();
   readonly #names = new SortedNames<SpaceId>();
   readonly #partitions = new Map<number, Partition>();
@@ -69,6 +82,7 @@ export class SpaceTable implements SpaceDirectory {
       isStored,
       read,
       unindexed: this.unindexed,
+      withPolicy: this.#withPolicy,
       counted: (partition, memories, bytes) => this.#count(partition, 0, memories, bytes),
     };
   }
@@ -100,6 +114,25 @@ export class SpaceTable implements SpaceDirectory {
 
   names(after = '', limit = Infinity): SpaceId[] {
     return this.#names.after(after, limit);
+  }
+
+  *special(): Iterable<SpecialSpace> {
+    for (const state of this.#withPolicy.union(this.unindexed)) {
+      const { space, partition, isIndexed, isRecovering } = state;
+      yield { space, partition, policy: state.record().policy, isUnindexed: !isIndexed && !isRecovering };
+    }
+  }
+
+  ordinary(partitions: readonly number[], limit: number): SpaceId[] {
+    const names: SpaceId[] = [];
+    for (const partition of partitions) {
+      if (names.length >= limit) break;
+      names.push(...(this.#partitions.get(partition)?.names.after('', limit - names.length) ?? []));
+    }
+    return names.filter((space) => {
+      const state = this.#states.get(space)!;
+      return !this.#withPolicy.has(state) && !this.unindexed.has(state);
+    });
   }
 
   has(space: SpaceId): boolean {
@@ -135,6 +168,7 @@ export class SpaceTable implements SpaceDirectory {
     this.#count(state.partition, -1, -state.memories, -state.bytes);
     for (const names of this.#listsWith(state)) names.delete(space);
     state.release();
+    this.#withPolicy.delete(state);
     this.#states.delete(space);
   }
 
