@@ -9,6 +9,7 @@
  */
 import { OptionsError } from '@engram/kernel';
 import { checkOptions, describeValue } from '@engram/kernel/internal/core';
+import { printOrDrop } from '@engram/kernel/internal/node';
 import { never } from '../core/store/rows.js';
 import { unknownLimit } from '../core/store/tallies.js';
 import type { ClusterNodeHandle } from '../node/cluster-node.js';
@@ -126,8 +127,10 @@ export function rateLimitStore(
       const { windowMs } = limiter;
       counting = isCluster(node) ? countingOf(limiter, durable) : undefined;
       if (hasLimiter && windowMs !== window.ttlMs)
-        console.warn(
-          `Two limiters share the rateLimitStore ${name}, so windowMs ${window.ttlMs} is ignored. Give each a store with its own name.`,
+        printOrDrop(() =>
+          console.warn(
+            `Two limiters share the rateLimitStore ${name}, so windowMs ${window.ttlMs} is ignored. Give each a store with its own name.`,
+          ),
         );
       [window, hasLimiter] = [{ ...call, ttlMs: windowMs }, true];
     },

@@ -10,6 +10,7 @@
 import type { ServerResponse } from 'node:http';
 import { OptionsError } from '@engram/kernel';
 import { checkOptions, describeValue } from '@engram/kernel/internal/core';
+import { printOrDrop } from '@engram/kernel/internal/node';
 import { Store as BaseStore, type SessionData } from 'express-session';
 import { Chain } from '../node/calls/chain.js';
 import type { ClusterNodeHandle } from '../node/cluster-node.js';
@@ -180,5 +181,5 @@ function report<Result>(work: Promise<Result>, callback: Callback<Result> | unde
 }
 
 function warn(error: unknown): void {
-  console.error('A call of the session store without a callback has failed:', error);
+  printOrDrop(() => console.error('A call of the session store without a callback has failed:', error));
 }

@@ -10,6 +10,7 @@
 import { EventEmitter } from 'node:events';
 import { OptionsError, type EngramError } from '@engram/kernel';
 import { checkOptions, describeValue } from '@engram/kernel/internal/core';
+import { printOrDrop } from '@engram/kernel/internal/node';
 import { never } from '../core/store/rows.js';
 import type { ClusterNodeHandle } from '../node/cluster-node.js';
 import type { NamedStore } from '../node/store/named-store.js';
@@ -92,8 +93,10 @@ class ClusterKeyvStore extends EventEmitter implements KeyvStore {
   set namespace(namespace: string | undefined) {
     // Each Keyv listens for the errors of its store.
     if (this.#namespace !== undefined && namespace !== this.#namespace && this.listenerCount('error') > 1)
-      console.warn(
-        `Two Keyv instances share a keyvStore, so the namespace ${this.#namespace} is ignored. Make a store for each.`,
+      printOrDrop(() =>
+        console.warn(
+          `Two Keyv instances share a keyvStore, so the namespace ${this.#namespace} is ignored. Make a store for each.`,
+        ),
       );
     this.#namespace = namespace;
   }

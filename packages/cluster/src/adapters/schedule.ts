@@ -9,7 +9,7 @@
  */
 import { EngramError, nowMs, OptionsError } from '@engram/kernel';
 import { checkOptions, describeValue } from '@engram/kernel/internal/core';
-import { partsOf, unlessAborted } from '@engram/kernel/internal/node';
+import { partsOf, printOrDrop, unlessAborted } from '@engram/kernel/internal/node';
 import { checkNoOptions } from '@engram/kernel/internal/options';
 import type { ClusterNodeHandle } from '../node/cluster-node.js';
 import type { Turn, TurnOptions } from '../node/turns/turn.js';
@@ -64,7 +64,11 @@ export function schedule(
   checkNode('schedule', node);
   checkName(name);
   checkOptions('schedule', options, { timeZone: true, leaseMs: true, onError: true });
-  const { timeZone = 'UTC', leaseMs, onError = (error) => console.error(`The schedule ${name}:`, error) } = options;
+  const {
+    timeZone = 'UTC',
+    leaseMs,
+    onError = (error) => printOrDrop(() => console.error(`The schedule ${name}:`, error)),
+  } = options;
   for (const [what, given] of Object.entries({ job, onError }))
     if (typeof given !== 'function') throw new OptionsError(what, `must be a function, not ${describeValue(given)}`);
   const host = hostOf(node);

@@ -334,6 +334,14 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
   holdsLease(now: Instant): boolean {
     return this.#lease.isHeld(now);
   }
+  /** Whether this node, as a voter, counts the lease of another one as running, and has not lost its connection. @internal */
+  grantsLeaseTo(node: NodeId, now: Instant): boolean {
+    return (this.#coordinator.lastUntil(node) ?? now) > now && this.#replicas.core?.hasLost(node) !== true;
+  }
+  /** When the last lease of this node ends or ended, if that is known. @internal */
+  get leaseHeldUntil(): Instant | undefined {
+    return this.#lease.heldUntil;
+  }
   /** Whether a majority of the voters has answered this node lately, whether or not it holds a lease. */
   hearsMajority(now: Instant): boolean {
     return this.#lease.hearsMajority(now);
@@ -390,7 +398,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
     return this.#isRemoved;
   }
   /** How far this node and others have got with leaving. @internal */
-  get leaves(): Pick<Leaves, 'outcome' | 'awaited' | 'yields'> {
+  get leaves(): Pick<Leaves, 'outcome' | 'awaited' | 'yields' | 'isPlanned'> {
     return this.#leaves;
   }
   /** Whether the user names the members. @internal */
@@ -541,6 +549,8 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       case 'addresses-changed':
         this.#card = { ...this.#card, addresses: event.addresses };
         return;
+      case 'ports-closed':
+        return this.#succession.portsClosed(event.nodes, now);
       case 'control-received':
         return this.#received(event.from, event.bytes, now);
       case 'vote-persisted':

@@ -61,6 +61,8 @@ export type ClusterEvent =
   | { readonly kind: 'addresses-changed'; readonly addresses: NodeInfo['addresses'] }
   /** This node has run out of room, or has room again. */
   | { readonly kind: 'room-changed'; readonly lack: LackOfRoom | undefined }
+  /** All nodes that run and take no new connection from this one. */
+  | { readonly kind: 'ports-closed'; readonly nodes: readonly NodeId[] }
   /** Comes from a node of this cluster, undamaged: the transport has checked the cluster id and a checksum. */
   | { readonly kind: 'control-received'; readonly from: NodeId; readonly bytes: Uint8Array }
   | { readonly kind: 'vote-persisted' }

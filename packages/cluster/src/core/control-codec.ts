@@ -36,7 +36,7 @@ export type ControlMessage =
   | { readonly kind: 'hand-over'; readonly partition: number; readonly to: NodeId | undefined }
   /** To the controller: plan moves now. */
   | { readonly kind: 'plan-moves' }
-  /** The sender has replicas of partitions whose primaries are these nodes, and receives nothing from them. */
+  /** The sender receives nothing from these primaries, or cannot connect to them. */
   | { readonly kind: 'unheard'; readonly nodes: readonly NodeId[] };
 
 const channels = {
@@ -84,6 +84,12 @@ export function encodeControl(message: ControlMessage): Uint8Array {
     case 'unheard':
       return json(channels.unheard, { nodes: message.nodes });
   }
+}
+
+/** The nodes that a message `unheard` names. Any other message is not decoded, and names none. */
+export function unheardIn(bytes: Uint8Array): readonly NodeId[] {
+  const message = bytes[0] === channels.unheard ? decodeControl(bytes) : undefined;
+  return message?.kind === 'unheard' ? message.nodes : [];
 }
 
 /** Undefined for bytes that are not a control message. Never throws. */

@@ -18,7 +18,7 @@ test.each([
       id,
       neighbours: { isCountedOn: () => true },
       signs: { isCutOff: () => false, declines: () => false },
-      room: { cannotWrite: () => false },
+      room: { cannotWrite: () => false, cannotWriteFor: () => false },
       writer: { change: (_content, voters) => proposed.push(...voters) },
       isSilent: (node) => node === silent,
     };
@@ -41,7 +41,7 @@ function dutiesOf(id, map, seen = {}, failovers = { startFor() {}, spareAllBut()
       id,
       neighbours,
       signs: { areNone: true, has: () => false, isCutOff: () => false, declines: () => false },
-      room: { cannotWrite: () => false },
+      room: { cannotWrite: () => false, cannotWriteFor: () => false },
       targets: { standingOf() {}, endBackOffs: () => done.push('end back-offs') },
       outbox: { send: (to, { kind }) => done.push(`${kind} to ${to}`) },
       ticks: { dueAt: () => done.push('tick') },

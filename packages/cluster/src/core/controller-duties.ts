@@ -49,7 +49,7 @@ interface DutyPorts {
   readonly id: NodeId;
   readonly neighbours: NodeDirectory;
   readonly signs: FailureSigns;
-  readonly room: Pick<RoomDirectory, 'cannotWrite'>;
+  readonly room: Pick<RoomDirectory, 'cannotWrite' | 'cannotWriteFor'>;
   readonly targets: Pick<MoveTargets, 'standingOf' | 'endBackOffs'>;
   readonly outbox: Pick<Outbox, 'send'>;
   readonly ticks: Pick<Ticks, 'dueAt'>;
@@ -113,7 +113,7 @@ export class ControllerDuties {
     const change = removal ?? withProven(map, (id) => this.#vouchedFor.includes(id)) ?? withCopiesReached(map);
     if (change) return writer.change(change, undefined, now);
     this.#vouchedFor = [];
-    this.#planMoves(map, isLost, now);
+    this.#planMoves(map, (id) => isLost(id) || this.#staysFull(id, now), now);
   }
 
   /** Proposes the steps that primaries have sent, with the next voters. Returns whether there were any. */
@@ -136,6 +136,12 @@ export class ControllerDuties {
       return (id) => (neighbours.isNewcomer(id) ? neighbours.isLost(id, now) : neighbours.isGoneFor(lostMs, id, now));
     const relieved = relievedIn(map, (id) => neighbours.isGoneFor(stabilizationMs, id, now));
     return (id) => relieved.includes(id);
+  }
+
+  /** The replicas of a node that cannot write fall behind, and count toward no quorum. Named members keep their seats. */
+  #staysFull(node: NodeId, now: Instant): boolean {
+    const { seating, stabilizationMs } = this.#options;
+    return !seating && this.#ports.room.cannotWriteFor(stabilizationMs, node, now);
   }
 
   /** Adds the moves away from vacating nodes that can begin after a change, which saves another one. */

@@ -89,7 +89,7 @@ export interface Coordinator {
   release(now: Instant): void;
   /** Whether a node wants no lease, and so must not be primary. */
   declines(node: NodeId): boolean;
-  /** How long a node has certainly had no lease, as far as this node can tell. */
+  /** How long a node has had no lease, as far as this node can tell. */
   withoutLeaseForMs(node: NodeId, now: Instant): number;
   /** When the last lease of a node has expired; undefined if that is not known. */
   lastUntil(node: NodeId): Instant | undefined;

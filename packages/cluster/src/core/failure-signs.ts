@@ -21,10 +21,10 @@ export interface FailureSignsPorts {
   cannotWrite(node: NodeId): boolean;
 }
 
-/** Signs of failures that this node sees as a voter, because nodes request no leases from it any more. */
+/** Signs of failures that this node sees as a voter, because nodes get no leases from it any more. */
 export class FailureSigns {
   readonly #ports: FailureSignsPorts;
-  /** Nodes that are alive for membership, but have requested no lease from this voter for long. */
+  /** Nodes that are alive for membership, but have had no lease with this voter's grant for long. */
   #cutOff: ReadonlySet<NodeId> = nobody;
   /** Nodes that are probably failing. They are replaced as primary once a majority of voters grants them no lease. */
   #silent: ReadonlySet<NodeId> = nobody;
@@ -32,8 +32,9 @@ export class FailureSigns {
   #declining: ReadonlySet<NodeId> = nobody;
   /** Whether this voter is the one that replaces declining nodes at once. The others do so later, as if they were cut off. */
   #isFirst = false;
-  /** When this node first held a lease as a voter. Nobody has asked it before, and in a new cluster nobody could have a lease. */
-  #askedSince: Instant | undefined;
+  /** Since when this voter holds a lease, apart from short gaps. Before that, it may be that no node could have one. */
+  #heldSince: Instant | undefined;
+  #heldAt: Instant | undefined;
 
   constructor(ports: FailureSignsPorts) {
     this.#ports = ports;
@@ -79,27 +80,28 @@ export class FailureSigns {
   }
 
   /**
-   * Nodes that are alive for membership, but have requested no lease from this voter for long. A single voter may be
-   * hard to reach, so the failover asks all voters. Any voter may be the only one that notices, so each of them
+   * Nodes that are alive for membership, but have had no lease with this voter's grant for long. A single voter may be
+   * hard to reach, so the failover asks all voters. Any voter may be the only one that notices, so each of the others
    * acts, one after the other.
    */
   #nodesCutOff(map: ClusterMap, now: Instant): ReadonlySet<NodeId> {
-    const { roster } = map;
     const { id: self, neighbours, coordinator } = this.#ports;
-    const place = caretakersOf(map)
-      .filter((id) => neighbours.isAlive(id))
-      .sort()
-      .indexOf(self);
-    if (place < 0) this.#askedSince = undefined;
-    if (place < 0 || !this.#ports.holdsLease(now)) return nobody;
-    if (msBetween((this.#askedSince ??= now), now) <= cutOffMs) return nobody;
-    return new Set(
-      roster.flatMap(({ id }) =>
-        id !== self && neighbours.isAlive(id) && coordinator.withoutLeaseForMs(id, now) > cutOffMs * (1 + place)
-          ? [id]
-          : [],
-      ),
-    );
+    const caretakers = caretakersOf(map).filter((id) => neighbours.isAlive(id));
+    if (this.#heldForMs(caretakers.includes(self), now) <= cutOffMs) return nobody;
+    const isOverdue = (id: NodeId, ms: number): boolean =>
+      id !== self && neighbours.isAlive(id) && coordinator.withoutLeaseForMs(id, now) > ms;
+    const place = caretakers.filter((id) => id < self && !isOverdue(id, cutOffMs)).length;
+    return new Set(map.roster.map(({ id }) => id).filter((id) => isOverdue(id, cutOffMs * (1 + place))));
+  }
+
+  /** How long this node has held a lease as a voter. 0 while it holds none. */
+  #heldForMs(isVoter: boolean, now: Instant): number {
+    const isHeld = this.#ports.holdsLease(now);
+    if (!isVoter || msBetween(this.#heldAt ?? now, now) > cutOffMs / 2) this.#heldSince = undefined;
+    if (!isVoter || !isHeld) return 0;
+    this.#heldAt = now;
+    this.#heldSince ??= now;
+    return msBetween(this.#heldSince, now);
   }
 
   /**

@@ -32,6 +32,7 @@ export class NodeLease {
   #awaitsRoster = true;
   /** End of the lease, as last reported to replication. */
   #told: Instant | undefined;
+  #heldUntil: Instant | undefined;
 
   constructor(holder: LeaseHolder, ports: NodeLeasePorts) {
     this.#holder = holder;
@@ -54,6 +55,10 @@ export class NodeLease {
   /** When the lease ends unless it is renewed. @internal */
   get expiresAt(): Instant | undefined {
     return this.#holder.expiresAt;
+  }
+  /** When the last lease ends or ended. Undefined after a suspension of the machine, whose length is not known. */
+  get heldUntil(): Instant | undefined {
+    return this.#heldUntil;
   }
   hearsMajority(now: Instant): boolean {
     return this.#holder.hearsMajority(now);
@@ -109,6 +114,8 @@ export class NodeLease {
           unreachable(effect);
       }
     }
+    if (event.kind === 'slept') this.#heldUntil = undefined;
+    if (this.#holder.holdsLease(now)) this.#heldUntil = this.#holder.expiresAt;
     const until = this.#holder.holdsLease(now) ? this.#holder.expiresAt : now;
     if (until === undefined || until === this.#told || (until === now && this.#told !== undefined && this.#told <= now))
       return;

@@ -19,6 +19,7 @@ export class RoomDirectory {
   readonly #self: NodeId;
   readonly #isAlive: (node: NodeId) => boolean;
   readonly #lacks = new Map<NodeId, LackOfRoom>();
+  readonly #unwritableSince = new Map<NodeId, Instant>();
   readonly #recoveries = new Map<NodeId, Recovery>();
 
   constructor(self: NodeId, isAlive: (node: NodeId) => boolean) {
@@ -36,6 +37,8 @@ export class RoomDirectory {
   update(node: NodeId, lack: LackOfRoom | undefined, now: Instant): void {
     if (msBetween(this.#recoveries.get(node)?.until ?? now, now) > recoveryMsMax) this.#recoveries.delete(node);
     const last = this.#recoveries.get(node);
+    if (lack?.cannotWrite === true) this.#unwritableSince.getOrInsert(node, now);
+    else this.#unwritableSince.delete(node);
     if (lack === undefined) {
       this.#lacks.delete(node);
       if (last) last.until ??= plusMs(now, last.forMs);
@@ -57,6 +60,12 @@ export class RoomDirectory {
 
   cannotWrite(node: NodeId): boolean {
     return this.#lacks.get(node)?.cannotWrite === true;
+  }
+
+  /** Whether a node has been unable to write for at least `ms`. */
+  cannotWriteFor(ms: number, node: NodeId, now: Instant): boolean {
+    const since = this.#unwritableSince.get(node);
+    return since !== undefined && msBetween(since, now) >= ms;
   }
 
   /** Whether a node is alive and can make something durable. */

@@ -1,4 +1,4 @@
-import type { Instant, NodeId } from '@engram/kernel';
+import { msBetween, type Instant, type NodeId } from '@engram/kernel';
 import { isPlausibleNext } from '@engram/kernel/internal/core';
 import { replicasOf } from '@engram/placement/internal/core';
 import type { ClusterMap, MapContent } from '@engram/placement';
@@ -9,7 +9,7 @@ import type { TableBatches } from './leaving/table-batches.js';
 import type { LocalReplicas, ReplicaFinding, ReplicaPorts } from './local-replicas.js';
 import type { MapWriter } from './map-writer.js';
 import { ReplicaReconciler } from './replica-reconciler.js';
-import { Unheard, unheardMs } from './unheard.js';
+import { Unheard, unheardMs, type Silence } from './unheard.js';
 
 interface SuccessionPorts extends ReplicaPorts {
   readonly replicas: LocalReplicas;
@@ -25,6 +25,8 @@ export class Succession {
   readonly #unheard: Unheard;
   readonly #isExternal: boolean;
   readonly #ports: SuccessionPorts;
+  /** The nodes that take no new connection from this one, and since when. */
+  #closedSince: ReadonlyMap<NodeId, Instant> = new Map();
 
   constructor({ lostMs, isExternal }: Required<ClusterCoreOptions>, ports: SuccessionPorts) {
     const { id, outbox, coordinator, lease, neighbours, room, signs, replicas, writer } = ports;
@@ -56,6 +58,7 @@ export class Succession {
         replicas.core?.hasFollower(partition, node) === true &&
         !signs.declines(node) &&
         !room.cannotWrite(node) &&
+        !this.#closedSince.has(node) &&
         !replicas.core.unheardFor(unheardMs, ports.now()).has(node),
       isStoreAhead: (node, partition) => replicas.core?.isStoreAhead(partition, node) === true,
       hasUnconfirmed: (partition) => replicas.core?.hasUnconfirmed(partition) === true,
@@ -134,19 +137,30 @@ export class Succession {
 
   /** Starts the failover of partitions whose primary is alive, but unreachable for most of their replicas. */
   relieve(map: ClusterMap, now: Instant): void {
-    const { id: self, replicas, neighbours, outbox } = this.#ports;
-    // A node that nobody reaches loses the lease that voters grant. An external engine may still hear it.
-    const silence = new Map(
-      [...(replicas.core?.unheardFor(unheardMs, now) ?? [])].filter(
-        ([id]) => this.#isExternal || neighbours.isAlive(id),
-      ),
-    );
+    const { id: self, neighbours, outbox } = this.#ports;
+    const silence = this.#silence(map, now);
     if (silence.size === 0 || !this.#unheard.isDue(now)) return;
     for (const { id } of map.roster)
       if (id !== self && !silence.has(id) && neighbours.isAlive(id))
         outbox.send(id, { kind: 'unheard', nodes: [...silence.keys()] });
     for (const [primary, partitions] of this.#unheard.orphans(map, silence))
       this.failovers.relieve(primary, partitions, map, now);
+  }
+
+  /** A primary that takes no connections counts as silent, because requests cannot be forwarded to it. */
+  #silence({ table }: ClusterMap, now: Instant): Silence {
+    const { replicas, neighbours } = this.#ports;
+    const silence = new Map(replicas.core?.unheardFor(unheardMs, now));
+    for (const [node, since] of this.#closedSince) {
+      const isPrimary = table.some(({ primary }) => primary === node);
+      if (isPrimary) silence.set(node, Math.max(silence.get(node) ?? 0, msBetween(since, now)));
+    }
+    // A node that nobody reaches loses the lease that voters grant. An external engine may still hear it.
+    return new Map([...silence].filter(([id]) => this.#isExternal || neighbours.isAlive(id)));
+  }
+
+  portsClosed(nodes: readonly NodeId[], now: Instant): void {
+    this.#closedSince = new Map(nodes.map((node) => [node, this.#closedSince.get(node) ?? now]));
   }
 
   /** Another node receives nothing from these nodes. */

@@ -11,8 +11,8 @@ const saidLastsMs = 3_000;
 export type Silence = ReadonlyMap<NodeId, number>;
 
 /**
- * Detects a primary that reaches the voters but no quorum of its replicas, because only some links are cut. Such a
- * primary keeps its lease, but no write is acknowledged. Its replicas report this to each other. If a majority of
+ * Detects a primary that reaches the voters but no quorum of its replicas, because only some links are cut, or
+ * one that takes no new connections. Such a primary keeps its lease, but its writes fail. Its replicas report this to each other. If a majority of
  * them agrees, as in Raft's pre-vote, another replica must become primary.
  */
 export class Unheard {

@@ -178,6 +178,7 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
     this.#room = new RoomWatch({
       clock: this.#clock,
       logs: () => [parts.log.status().state, state.logState?.()],
+      isOutOfDescriptors: () => parts.log.status().isOutOfDescriptors === true,
       hasFailed: () => this.#failure !== undefined,
       storeProblem: () => parts.state.storage.problem?.(),
       level: () => parts.state.storage.room?.level ?? 'ok',
@@ -339,6 +340,10 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
       this.core.hears(node, this.#clock.now())
     );
   }
+  /** Whether a node can be called, whatever its disk. Its metadata may be missing for long if its port of membership is closed. @internal */
+  isHeard(node: NodeId): boolean {
+    return this.core?.isAlive(node) === true && this.core.hears(node, this.#clock.now());
+  }
   whyCannotWrite(node: NodeId): string | undefined {
     const lack = node === this.#card.id ? this.lackOfRoom : this.core?.lackOfRoomOf(node);
     return lack?.cannotWrite === true ? lack.reason : undefined;
@@ -348,6 +353,10 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
   }
   get isRemoved(): boolean {
     return this.core?.isRemoved ?? false;
+  }
+  /** @internal */
+  get cannotConnect(): boolean {
+    return this.links.dialer.closedPorts?.areAllClosed === true;
   }
   problemWith(node: NodeId): CallProblem | undefined {
     return this.links.problemWith(node);
@@ -579,6 +588,12 @@ export class ClusterDriver implements PlacementView, ClusterAdmin {
    */
   hasQuorum(): boolean {
     return this.#quorum.hasQuorum();
+  }
+
+  /** @internal */
+  hasMissedTime(): boolean {
+    if (this.#sleep.hasSlept()) this.#dispatch({ kind: 'slept' });
+    return this.#quorum.hasMissedTime;
   }
 
   /** The level that the cluster has agreed on. Before the map is known, the level in the configuration of this node. */

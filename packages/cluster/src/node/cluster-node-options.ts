@@ -1,7 +1,7 @@
 import type { DiscoverySource } from '@engram/discovery';
 import { OptionsError, parseClusterId, parseNodeId, type Log, type SpaceId } from '@engram/kernel';
 import { checkOptions, describeValue, formatAddress, isLoopback, isWellFormed } from '@engram/kernel/internal/core';
-import { addressOption, type Keyring } from '@engram/kernel/internal/node';
+import { addressOption, printOrDrop, type Keyring } from '@engram/kernel/internal/node';
 import { readAddress } from '@engram/kernel/internal/options';
 import type { ServiceHost } from '@engram/kernel/node';
 import { followersMax, labelLengthMax, partitionOf } from '@engram/placement/internal/core';
@@ -107,8 +107,8 @@ const tokensAboveMax = 4e15;
 
 const consoleLog: ClusterNodeLog = {
   info: () => undefined,
-  warn: (details, message) => console.warn(`engram: ${message}`, details),
-  error: (details, message) => console.error(`engram: ${message}`, details),
+  warn: (details, message) => printOrDrop(() => console.warn(`engram: ${message}`, details)),
+  error: (details, message) => printOrDrop(() => console.error(`engram: ${message}`, details)),
 };
 
 /** The options of a node, with their defaults. */

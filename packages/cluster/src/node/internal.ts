@@ -27,6 +27,7 @@ export {
   balanceOf,
   countsIn,
   placementOf,
+  unplaced,
   unsplit,
   type PeerRefusals,
   type PlacementView,
@@ -80,3 +81,5 @@ export { Advice } from './advice/advice.js';
 export { remedies } from './advice/remedies.js';
 export { checkLogExists, hasLog, incompleteDirectory } from './storage/missing-files.js';
 export { probationReason } from './watch/redundancy-watch.js';
+export { diskIsFull, diskIsLow, lacksDescriptors } from './replicas/room-watch.js';
+export { isKeptOutside } from '../core/coordinator.js';

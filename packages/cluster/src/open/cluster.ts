@@ -41,7 +41,7 @@ export interface ClusterMetrics {
 export interface ClusterHealth {
   /** Whether a node responds to this process, and accepts it. */
   readonly isReachable: boolean;
-  /** Whether the voters and all partitions have a majority, which reads and writes need. */
+  /** Whether the voters and all partitions have a majority, and a node that responds reaches their primaries. Calls need both. */
   readonly hasMajority: boolean;
   /** Whether they keep it if any one node fails. */
   readonly canLoseNode: boolean;

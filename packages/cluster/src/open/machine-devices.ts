@@ -6,7 +6,7 @@ import { performance } from 'node:perf_hooks';
 import timers from 'node:timers';
 import tls from 'node:tls';
 import { instant, msBetween, OptionsError, type Clock, type Instant } from '@engram/kernel';
-import { hasPskSuite, jsonSafe, pskWarning } from '@engram/kernel/internal/node';
+import { hasPskSuite, jsonSafe, printOrDrop, pskWarning } from '@engram/kernel/internal/node';
 import { pskSocket } from '../node/tls/psk-socket.js';
 import { connectTcp } from '../node/transport/tcp.js';
 import type { Devices } from './devices.js';
@@ -44,8 +44,10 @@ export function keepAlive(): () => void {
 
 /** A node outlives the test file that has started it, and Jest fails a run that uses the console of a finished one. */
 const write = (details: object, message: string): void =>
-  void process.stderr.write(
-    `engram: ${message}${Object.keys(details).length > 0 ? ` ${JSON.stringify(jsonSafe(details))}` : ''}\n`,
+  printOrDrop(() =>
+    process.stderr.write(
+      `engram: ${message}${Object.keys(details).length > 0 ? ` ${JSON.stringify(jsonSafe(details))}` : ''}\n`,
+    ),
   );
 
 export const lookUp: Devices['lookUp'] = async (host) =>

@@ -1,4 +1,5 @@
 import type { Random } from '@engram/kernel';
+import type { NetworkCondition } from '@engram/kernel/internal/lasting-conditions';
 import { randomFaultSchedule, type FaultAction } from '@engram/kernel/sim';
 import { fileDamages, type FileDamage } from './file-damage.js';
 
@@ -12,6 +13,8 @@ export type ClusterFault = (
       | { readonly kind: 'slow-disk'; readonly syncMs: number; readonly forMs: number }
       | { readonly kind: 'hung-disk'; readonly forMs: number }
       | { readonly kind: 'full-disk'; readonly forMs: number }
+      /** A heal does not end it. One at a time. */
+      | { readonly kind: 'firewall'; readonly condition: Omit<NetworkCondition, 'node'>; readonly forMs: number }
       /** After this time, the node restarts with its disk as it is now. */
       | { readonly kind: 'older-disk'; readonly forMs: number }
       | { readonly kind: 'join' }

@@ -1,3 +1,4 @@
+import { rulesOf, setFirewall } from '@engram/kernel/internal/lasting-conditions';
 import { applyFaults, type SimWorld } from '@engram/kernel/sim';
 import type { ClusterFault } from './fault-schedule.js';
 import type { FileDamage } from './file-damage.js';
@@ -43,7 +44,7 @@ export class Nemesis {
     });
   }
 
-  /** Heals the network, and starts every node that is down. Faults of disks end by themselves. */
+  /** Heals the network, and starts every node that is down. Faults of disks and firewalls end by themselves. */
   repair(): void {
     const atMs = this.#world.nowMs;
     this.#world.network.heal();
@@ -100,6 +101,9 @@ export class Nemesis {
           if (!this.#downSinceMs.has(id)) machine.restart();
         });
       }
+      case 'firewall':
+        setFirewall(this.#world, rulesOf({ ...fault.condition, node: id }));
+        return this.#after(fault.forMs, () => setFirewall(this.#world, []));
       case 'hung-disk':
         return machine.hangDisk(fault.forMs);
       case 'full-disk':

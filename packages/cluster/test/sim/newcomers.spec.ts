@@ -1,3 +1,4 @@
+import { replicasOf } from '@engram/placement/internal/core';
 import { expect, test } from 'vitest';
 import { someOf } from '../../../../tools/testing/test-tier.js';
 import { holdersIn } from '../../src/core/leaving/leave-marks.js';
@@ -6,7 +7,7 @@ import { TestCluster, type Node } from './test-cluster.js';
 
 const probationMs = 8_000;
 
-async function service(nodes: number, ageMs = 0) {
+async function service(nodes: number, ageMs = 0, more = {}) {
   const cluster = await TestCluster.formed({
     seed: 1,
     nodes,
@@ -14,6 +15,7 @@ async function service(nodes: number, ageMs = 0) {
     probationMs,
     stabilizationMs: 500,
     tuning: smallLayOut,
+    ...more,
   });
   const [first] = cluster.nodes;
   const warnings: string[] = [];
@@ -81,14 +83,97 @@ test('scripts do not take the majority in place of a node that returns @slow', a
   expect(await count(first)).toBe(2);
 });
 
-test('one node that leaves to return gives a script no primary role @slow', async () => {
-  const { cluster, first, count, add } = await service(1);
+/** Stops the nodes with a plain leave, which must end in time and not reject. */
+async function leave(cluster: TestCluster, nodes: readonly Node[]) {
+  const errors = [];
+  cluster.sim.program.stop = (node) => node.leave().catch(({ message }) => errors.push(message));
+  for (const node of nodes) node.stop();
+  expect(await cluster.until(() => nodes.every(({ isAlive }) => !isAlive), 18_000)).toBe(true);
+  expect(errors).toEqual([]);
+}
+
+const copiesOn = ({ agreed }: TestCluster, nodes: readonly Node[]) =>
+  agreed.table.map((placement) => nodes.filter(({ id }) => replicasOf(placement).includes(id)).length);
+
+/** The probation outlasts these stories. */
+const longProbation = { probationMs: 60_000 };
+
+test.each([
+  [1, 'forget'],
+  [1, 'replace'],
+  [2, 'forget'],
+  [3, 'forget'],
+  [3, 'replace'],
+])(
+  'plain leaves of %i nodes (absent ones: %s) hand over to as many newcomers, twice @slow',
+  async (size, absentNodes) => {
+    const { cluster, count, add } = await service(size, 0, {
+      ...longProbation,
+      tuning: { ...smallLayOut, core: { absentNodes } },
+    });
+    let running = [...cluster.nodes];
+    for (const visits of [2, 3]) {
+      const successors = await add(size);
+      await leave(cluster, running);
+      running = successors;
+      expect(await count(running[0])).toBe(visits);
+      expect(await cluster.until(() => copiesOn(cluster, running).every((copies) => copies === size), 5_000)).toBe(
+        true,
+      );
+    }
+  },
+);
+
+test.each([
+  [1, 1, 'during the leave'],
+  [1, 1, 'after the restart'],
+  [2, 1, 'before the restart'],
+  [3, 2, 'before the restart'],
+  [3, 3, 'during the leave'],
+  [3, 3, 'after the restart'],
+])(
+  '%i nodes restart together beside %i scripts that exit %s, and keep their copies @slow',
+  async (size, length, when) => {
+    const { cluster, first, count, add } = await service(size, 0, longProbation);
+    const nodes = [...cluster.nodes];
+    const scripts = await add(length);
+    const exit = () => scripts.forEach((script) => script.kill());
+    if (when === 'during the leave') cluster.world.at(cluster.nowMs + 3_000, exit);
+    await leave(cluster, nodes);
+    if (when === 'before the restart') exit();
+    cluster.sim.program.optionsOf = () => ({
+      peers: cluster.nodes.map(({ swimAddress }) => swimAddress),
+      expect: cluster.nodes.length,
+    });
+    for (const node of nodes) node.restart();
+    await cluster.run(6_000);
+    exit();
+    expect(await count(first)).toBe(2);
+    expect(await cluster.until(() => copiesOn(cluster, nodes).every((copies) => copies === size), 20_000)).toBe(true);
+  },
+);
+
+test('a node whose script has exited during its restart names it, and a recovery keeps the data @slow', async () => {
+  const { cluster, first, count, add } = await service(1, 0, longProbation);
   const [script] = await add(1);
-  await cluster.sim.settle(first.within((node) => node.leave()));
+  await leave(cluster, [first]);
   script.kill();
   first.restart();
-  await cluster.until(() => first.isReady, 15_000);
+  await cluster.until(() => first.node?.lostMajority?.voters, 90_000);
+  expect(first.node.lostMajority.absent).toEqual([script.id]);
+  await cluster.sim.settle(first.within((node) => node.recover()));
   expect(await count(first)).toBe(2);
+});
+
+test('a script that has taken over from the only node warns when it leaves, and that node does not @slow', async () => {
+  const { cluster, first, add } = await service(1, 0, longProbation);
+  const [script] = await add(1);
+  const warned = [];
+  for (const node of [first, script]) {
+    node.onWarning = (text) => text.includes('keep its data directory') && warned.push(node.id);
+    await leave(cluster, [node]);
+  }
+  expect(warned).toEqual([script.id]);
 });
 
 test('a node that has handed over to scripts and restarts takes the majorities back @slow', async () => {

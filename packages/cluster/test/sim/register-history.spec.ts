@@ -13,7 +13,17 @@ test.each([
   ['a read of an old version that its node had learned', undefined, read(5), 5, true],
 ])('after version 6, %s', (_, expected, outcome, learned, isViolation) => {
   const history = new RegisterHistory();
-  history.begin(undefined, undefined)(read(6));
+  for (let version = 1; version < 6; version++) history.begin(version, value)(read(version + 1));
   history.begin(expected, expected && value)(outcome, new Set([learned]));
   expect(history.violation() !== undefined).toBe(isViolation);
+});
+
+test('a version may come from the earliest of equal changes without an outcome, but not from none', () => {
+  const history = new RegisterHistory();
+  history.begin(1, value);
+  history.begin(undefined, undefined)(read(2));
+  history.begin(1, value)(refused(2));
+  expect(history.violation()).toBeUndefined();
+  history.begin(undefined, undefined)(read(3));
+  expect(history.violation()).toContain('no operation wrote');
 });

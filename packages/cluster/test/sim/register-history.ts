@@ -1,92 +1,63 @@
 import { hash64, type Instant } from '@engram/kernel';
 import { clusterMapCodec, type MapContent, type RegisterState, type Voter } from '@engram/placement';
+import { registerViolation, type RegisterOperation } from '../../../../tools/testing/register-checker.js';
 import type { Coordinator, RegisterOutcome } from '../../src/core/coordinator.js';
 import { BuiltInCoordinator } from '../../src/core/built-in-coordinator.js';
 import { ExternalCoordinator } from '../../src/core/external-coordinator.js';
 
-interface Operation {
-  readonly invoked: number;
-  /** Undefined for a read. */
-  readonly expected: number | undefined;
-  readonly value: string | undefined;
-  answered?: {
-    readonly at: number;
-    readonly completed: boolean;
-    /** Whether a change was refused with a later version that its node had learned already. */
-    readonly isEcho: boolean;
-    readonly seen: { readonly version: number; readonly value: string } | undefined;
-  };
-}
-
 const digest = (value: MapContent): string => hash64(clusterMapCodec.encode(value)).toString(16);
 
-/**
- * All requests to the register and their results. Versions make an exact check possible without a search: each
- * version has one value, a change directly follows the version that it was based on, and no request returns an older
- * version than a request that ended before it began. The one exception is a refusal that tells a node nothing new
- * (`chosen` in the proposer).
- */
+/** The checker tells writes apart by their values, and the map may have the same content in several versions. */
+const valueOf = (version: number, content: MapContent): string => `${digest(content)}@${version}`;
+
+/** All requests to the register and their results. */
 export class RegisterHistory {
-  readonly #operations: Operation[] = [];
+  readonly #operations: RegisterOperation[] = [];
   #tick = 0;
 
   get size(): number {
     return this.#operations.length;
   }
 
+  /** @returns Records the outcome. `learned` has the versions that the node knew by then. */
   begin(
     expected: number | undefined,
-    value: MapContent | undefined,
+    content: MapContent | undefined,
   ): (outcome: RegisterOutcome, learned?: ReadonlySet<number>) => void {
-    const operation: Operation = { invoked: ++this.#tick, expected, value: value && digest(value) };
+    const write = content && { expectedVersion: expected!, value: valueOf(expected! + 1, content) };
+    const operation: RegisterOperation = { id: this.size, client: 'a node', invoked: ++this.#tick, write };
     this.#operations.push(operation);
     return (outcome, learned) => {
-      const state =
-        outcome.kind === 'completed'
-          ? outcome.state
-          : outcome.kind === 'refused' && 'current' in outcome.refusal
-            ? outcome.refusal.current
-            : undefined;
-      operation.answered = {
-        at: ++this.#tick,
-        completed: outcome.kind === 'completed',
-        isEcho:
-          outcome.kind === 'refused' &&
-          !!state &&
-          state.version > (expected ?? Infinity) &&
-          !!learned?.has(state.version),
-        seen: state && { version: state.version, value: digest(state.value) },
-      };
+      const state = stateIn(outcome);
+      const isCompleted = outcome.kind === 'completed';
+      // A refusal with a later version that its node had learned tells nothing new, and may be stale (`chosen` in the proposer).
+      const isEcho = !isCompleted && state && state.version > (expected ?? Infinity) && learned?.has(state.version);
+      const seen =
+        state && !isEcho ? { version: state.version, value: valueOf(state.version, state.value) } : undefined;
+      operation.answer = { at: ++this.#tick, result: isCompleted ? 'ok' : 'unknown', seen };
     };
   }
 
   violation(): string | undefined {
-    const values = new Map<number, string>();
-    for (const { expected, value, answered } of this.#operations) {
-      const seen = answered?.seen;
-      if (!seen) continue;
-      if (answered.completed && expected !== undefined && (seen.version !== expected + 1 || seen.value !== value))
-        return `a change on version ${expected} was answered by version ${seen.version}`;
-      if ((values.get(seen.version) ?? seen.value) !== seen.value)
-        return `version ${seen.version} of the map has two values`;
-      values.set(seen.version, seen.value);
-    }
-    const ends = this.#operations
-      .flatMap(({ answered }) => (answered?.seen ? [{ at: answered.at, version: answered.seen.version }] : []))
-      .sort((a, b) => a.at - b.at);
-    let highest = 0;
-    let next = 0;
-    for (const { invoked, expected, answered } of this.#operations) {
-      for (let end = ends[next]; end !== undefined && end.at < invoked; end = ends[++next])
-        highest = Math.max(highest, end.version);
-      const version = answered?.seen?.version;
-      if (version !== undefined && version < highest && !answered?.isEcho)
-        return `a node was told version ${version} of the map after version ${highest} was known`;
-      if (answered?.completed === true && expected !== undefined && version === highest)
-        return `version ${version} of the map was known before it was made`;
-    }
-    return undefined;
+    const first = this.#operations.find(({ answer }) => answer?.seen?.version === 1);
+    return registerViolation(withOneWriterEach(this.#operations), first?.answer!.seen!.value ?? 'the first map');
   }
+}
+
+function stateIn(outcome: RegisterOutcome): RegisterState<MapContent> | undefined {
+  if (outcome.kind === 'completed') return outcome.state;
+  return outcome.kind === 'refused' && 'current' in outcome.refusal ? outcome.refusal.current : undefined;
+}
+
+/** Several requests may propose the same change. Its writer is the one that has completed, or else the earliest. The others count as reads. */
+function withOneWriterEach(operations: readonly RegisterOperation[]): RegisterOperation[] {
+  const byValue = Map.groupBy(operations, ({ write }) => write?.value);
+  const isCompleted = ({ answer }: RegisterOperation): boolean => answer?.result === 'ok';
+  return [...byValue.values()].flatMap((same) => {
+    const writers = same.some(isCompleted) ? same.filter(isCompleted) : same.slice(0, 1);
+    const isWriter = new Set(writers);
+    return same.map((operation) => (isWriter.has(operation) ? operation : { ...operation, write: undefined }));
+  });
 }
 
 /** Records all requests for the map of all nodes in this process, until the returned function is called. */

@@ -7,7 +7,7 @@ import { overusedExcuses, type Excuse } from './pods/excuses.js';
 import { runPodTrial } from './pods/pod-trial.js';
 import { setUpInWords, setUpOf } from './pods/stories.js';
 import { runRecoveryTrial } from './recovery-trial.js';
-import { drawPlan, planInWords } from './store/plan.js';
+import { drawLastingPlan, drawPlan, planInWords } from './store/plan.js';
 import { runStoreTrial } from './store/store-trial.js';
 import { runTurnCores } from './turn-cores.js';
 import { runTurnTrial } from './turn-trial.js';
@@ -24,12 +24,15 @@ Trials
   --store        A service uses the store, locks and messages through a plan (store/plan.ts) of faults and an operator's slips.
                  Four of five seeds use openCluster, and one in eight has slow links and a steady load.
   --clients      The same, with openCluster in all seeds.
+  --conditions   The same service under one lasting condition of a port, a link, a disk or the descriptors, or through deploys that
+                 replace all nodes. Within 15 s, or 30 s for a slow disk, calls through the majority succeed, and a process
+                 whose calls fail no longer says that it is ready.
   --pods         An orchestrator replaces and scales the nodes, with faults, jobs and bad releases. Each excuse for a lost
                  majority (pods/excuses.ts) has a ceiling.
-The last three need Go, for Porcupine.
+The last four need Go, for Porcupine.
 
 Options
-  --only REGEXP     For the last three: skips the seeds whose plan does not match, as in --only outage.
+  --only REGEXP     For the last four: skips the seeds whose plan does not match, as in --only outage.
   --story NAME      For --pods: plays one of pods/stories.ts.
   --timeline        For --pods: prints pods, voters and replicas.
   --external        An engine outside of the cluster keeps the map.
@@ -53,6 +56,7 @@ const { values } = parseArgs({
     pods: { type: 'boolean', default: false },
     store: { type: 'boolean', default: false },
     clients: { type: 'boolean', default: false },
+    conditions: { type: 'boolean', default: false },
     story: { type: 'string' },
     only: { type: 'string', default: '' },
     timeline: { type: 'boolean', default: false },
@@ -69,13 +73,17 @@ const scenarios = [
   ['recovery', 'recovery-trial'],
   ['store', 'store-trial'],
   ['clients', 'store-trial'],
+  ['conditions', 'store-trial'],
 ] as const;
 const scenario = scenarios.find(([flag]) => values[flag])?.[1] ?? 'cluster-trial';
-const flags = (['external', 'turns', 'turn-cores', 'account', 'older-disks', 'recovery', 'store', 'clients'] as const)
+const flags = (
+  ['external', 'turns', 'turn-cores', 'account', 'older-disks', 'recovery', 'store', 'clients', 'conditions'] as const
+)
   .map((flag) => (values[flag] ? ` --${flag}` : ''))
   .join('');
 const sweep = new Sweep([scenario], console.log, values.verbose);
 const excuses: (Excuse | undefined)[] = [];
+const longest = new Map<string, { readonly ms: number; readonly seed: number }>();
 for (const seed of seeds) {
   const options = { seed, transcript: Number(values.transcript), isExternal: values.external };
   const again = `npm run sweep -w @engram/cluster -- --seeds ${seed} --transcript 400${flags}`;
@@ -88,7 +96,7 @@ for (const seed of seeds) {
     });
   else if (values['turn-cores']) sweep.add({ ...runTurnCores(seed), scenario, seed, again });
   else if (values.recovery) sweep.add({ ...(await runRecoveryTrial(options)), scenario, seed, again });
-  else if (values.store || values.clients) await sweepStore(seed, again);
+  else if (values.store || values.clients || values.conditions) await sweepStore(seed, again);
   else if (values.turns) sweep.add({ ...(await runTurnTrial(options)), scenario, seed, again });
   else if (values.pods) await sweepPods(seed);
   else {
@@ -96,7 +104,9 @@ for (const seed of seeds) {
     sweep.add({ ...report, scenario, seed, again, voidBecause: report.void === undefined ? [] : [report.void] });
   }
 }
-process.exitCode = sweep.finish(performance.now());
+process.exitCode = sweep.finish(performance.now(), () =>
+  [...longest].map(([what, { ms, seed }]) => `  ${what}: up to ${ms} ms, in seed ${seed}`).sort(),
+);
 // The ceilings are shares of all seeds, and not of a selection.
 for (const problem of values.only === '' ? overusedExcuses(excuses) : []) {
   console.log(`FAILED: ${problem}`);
@@ -104,9 +114,11 @@ for (const problem of values.only === '' ? overusedExcuses(excuses) : []) {
 }
 
 async function sweepStore(seed: number, again: string): Promise<void> {
-  const plan = drawPlan(seed, values.clients ? 'openCluster' : undefined);
+  const plan = values.conditions ? drawLastingPlan(seed) : drawPlan(seed, values.clients ? 'openCluster' : undefined);
   if (!new RegExp(values.only).test(planInWords(plan))) return;
-  const report = await runStoreTrial(plan, Number(values.transcript));
+  const { longestMs, ...report } = await runStoreTrial(plan, Number(values.transcript));
+  for (const [what, ms] of Object.entries(longestMs))
+    if (ms > (longest.get(what)?.ms ?? 0)) longest.set(what, { ms, seed });
   sweep.add({ ...report, scenario, seed, again });
 }
 

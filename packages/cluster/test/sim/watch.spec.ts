@@ -1,5 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { tracingChannel } from 'node:diagnostics_channel';
+import { rulesOf, setFirewall } from '@engram/kernel/internal/lasting-conditions';
 import { expect, onTestFinished, test } from 'vitest';
 import { seeds } from '../../../../tools/testing/test-tier.js';
 import { Cluster } from '../../src/testing/simulate-cluster.js';
@@ -61,7 +62,7 @@ test.each([
   expect(lines).toEqual(expected);
 });
 
-test('a node reports lost voters once, stays ready, and says when recover() has ended it @slow', async () => {
+test('a node reports lost voters once, is not ready meanwhile, and says when recover() has ended it @slow', async () => {
   const { cluster, warnings, machines, node } = await formed(3);
   machines[1].kill();
   machines[2].kill();
@@ -71,11 +72,30 @@ test('a node reports lost voters once, stays ready, and says when recover() has 
     partitions: [0, 1, 2, 3, 4, 5],
     absent: [machines[1].id, machines[2].id],
   });
-  expect(node.metrics()).toMatchObject({ isReady: true, hasQuorum: false, hasFailed: false });
+  expect(node.metrics()).toMatchObject({ isReady: false, hasQuorum: false, hasFailed: false });
   await cluster.settle(machines[0].within((own) => own.recover()));
   await cluster.run(3_000);
-  expect(node.lostMajority).toBeUndefined();
+  expect([node.lostMajority, node.metrics().isReady]).toEqual([undefined, true]);
   expect(warnings[0]).toEqual([expect.stringMatching(/no majority of the voters.*call recover\(\)/), back]);
+});
+
+test('the other nodes stay ready through a failover, and a leaving node does not @slow', async () => {
+  const { cluster, machines, node } = await formed(3);
+  machines[1].kill('power');
+  const isOneUnready = () => [machines[0], machines[2]].some((each) => !each.node.metrics().isReady);
+  expect(await cluster.run(15_000, isOneUnready, 200)).toBe(false);
+  machines[0].stop();
+  await cluster.run(200);
+  expect([machines[0].isAlive, node.metrics().isReady]).toEqual([true, false]);
+});
+
+test('a restarted node is ready although the membership port of a primary takes no connections @slow', async () => {
+  const { cluster, machines } = await formed(3);
+  setFirewall(cluster.world, rulesOf({ kind: 'refuses', node: 'n1', port: 7946 }));
+  machines[1].restart();
+  await cluster.run(10_000);
+  expect(machines[0].node.metrics().partitions.primary).toBeGreaterThan(0);
+  expect(machines[1].node.metrics().isReady).toBe(true);
 });
 
 test('two of three nodes that return with empty disks are a lost majority @slow', async () => {
@@ -92,7 +112,11 @@ test('partitions without a majority are reported while the voters have one, unti
   machines[2].kill();
   await cluster.run(35_000, () => node.lostMajority !== undefined, 500);
   expect(node.lostMajority).toMatchObject({ voters: false, absent: [machines[2].id] });
-  expect(node.metrics()).toMatchObject({ hasQuorum: true, partitions: { total: 3, withoutMajority: primary } });
+  expect(node.metrics()).toMatchObject({
+    isReady: false,
+    hasQuorum: true,
+    partitions: { total: 3, withoutMajority: primary },
+  });
   machines[2].restart();
   await cluster.run(8_000, () => node.lostMajority === undefined, 500);
   await cluster.run(2_000);

@@ -49,6 +49,8 @@ interface Grant {
   readonly mapEpoch: number;
   /** How long the holder had no lease when it asked, because too few other voters granted it. */
   readonly unheldMs: number;
+  /** The first of the grants in a row that have given the holder no lease. Undefined if it had one when it asked. */
+  readonly uselessSince: Instant | undefined;
 }
 
 /** A grant does not keep a primary in office that has had no lease for this long. */
@@ -139,10 +141,14 @@ export class LeaseGranter implements Core<LeaseGranterEvent, LeaseGranterEffect>
     return this.#declining.has(node);
   }
 
-  /** Returns how long a node has certainly had no lease from this voter, at most since the voter started. */
+  /**
+   * Returns how long a node has had no lease from this voter, at most since the voter started. A grant does not count
+   * while the node says that it holds no lease, as when the replies do not reach it.
+   */
   withoutLeaseForMs(node: NodeId, now: Instant): number {
-    const runsOutAt = this.#grants.get(node)?.runsOutAt ?? this.#safeToGrantFrom;
-    return Math.max(0, msBetween(runsOutAt > this.#safeToGrantFrom ? runsOutAt : this.#safeToGrantFrom, now));
+    const grant = this.#grants.get(node);
+    const since = grant?.uselessSince ?? grant?.runsOutAt ?? this.#safeToGrantFrom;
+    return Math.max(0, msBetween(since > this.#safeToGrantFrom ? since : this.#safeToGrantFrom, now));
   }
 
   /**
@@ -190,11 +196,14 @@ export class LeaseGranter implements Core<LeaseGranterEvent, LeaseGranterEffect>
     if (!this.#hasRoomFor(from, now)) return { kind: 'withheld', attempt, mapEpoch: this.#mapEpoch };
     const { durationMs, stretch } = this.#options;
     const asked = plusMs(now, Math.min(request.forMs ?? durationMs, durationMs) * stretch);
-    const before = this.#grants.get(from)?.runsOutAt ?? asked;
+    const last = this.#grants.get(from);
+    const before = last?.runsOutAt ?? asked;
     // A shorter lease must not end an earlier, longer one. If this reply is lost, the holder continues to rely on the
     // earlier lease. A request for no time is no lease, so the node counts as one without a lease from `before` on.
     const { mapEpoch, unheldMs = 0 } = request;
-    this.#grants.set(from, { runsOutAt: declines || before > asked ? before : asked, mapEpoch, unheldMs });
+    const runsOutAt = declines || before > asked ? before : asked;
+    const uselessSince = unheldMs > 0 ? (last?.uselessSince ?? now) : undefined;
+    this.#grants.set(from, { runsOutAt, mapEpoch, unheldMs, uselessSince });
     this.#late.granted(mapEpoch);
     const others: { node: NodeId; runsOutInMs: number }[] = [];
     for (const [node, grant] of this.#grants) {

@@ -246,6 +246,21 @@ describe('a granter', () => {
     expect(granter.declines(x)).toBe(true);
   });
 
+  test('counts no grant as a lease while the holder says that it has none', () => {
+    const granter = new LeaseGranter({ now: at(0), mapEpoch: 1, fresh: true }, options);
+    const withoutLeaseAfter = (ms, unheldMs) => {
+      const request = { kind: 'renew', attempt: ms, mapEpoch: 1, unheldMs };
+      granter.handle({ kind: 'request-received', from: x, request }, at(ms));
+      return granter.withoutLeaseForMs(x, at(ms));
+    };
+    // The first grant after a long cut may well arrive.
+    expect(withoutLeaseAfter(60_000, 60_000)).toBe(0);
+    expect(withoutLeaseAfter(63_000, 63_000)).toBe(3_000);
+    expect(granter.runsOutInMs(x, at(63_000))).toBe(2_000);
+    expect(granter.withoutLeaseForMs(x, at(70_000))).toBe(10_000);
+    expect(withoutLeaseAfter(71_000, undefined)).toBe(0);
+  });
+
   test('reports unknown leases after a restart until all earlier ones have expired', () => {
     const granter = new LeaseGranter({ now: at(0), mapEpoch: 1, fresh: false }, options);
     expect(renew(granter, 'y', 1, 500)).toMatchObject({ kind: 'granted', unknownForMs: 1_500 });

@@ -3,7 +3,7 @@
  * schedule, and often a new handle, without ending the old ones.
  */
 import type { Log } from '@engram/kernel';
-import { partsOf } from '@engram/kernel/internal/node';
+import { partsOf, printOrDrop } from '@engram/kernel/internal/node';
 import type { ClusterNodeHandle } from '../../node/cluster-node.js';
 import type { AdapterCluster } from '../../open/cluster.js';
 import { isCluster } from '../adapter-store.js';
@@ -75,7 +75,7 @@ function warnOfReplacement(handle: Handle, name: string): void {
   // A wrapper of the user's own has no log.
   const { log } = handle as { readonly log?: Log };
   if (log) log.warn({ schedule: name }, message);
-  else console.warn(message);
+  else printOrDrop(() => console.warn(message));
 }
 
 function linesOf(handle: Handle, name: string): [lines: Map<string, Entry[]>, key: string] {

@@ -17,13 +17,14 @@ import {
 } from './leave-marks.js';
 import { isNewcomer, knowsProbation, provenIn } from './newcomers.js';
 import { heardMs } from './roll-call.js';
+import { Successors } from './successors.js';
 import type { Turnover } from './turnover.js';
 
 /** How long a node that seems dispensable waits for signs of life, before it marks itself as waiting. */
 const rollCallMs = 200;
 /** How long a node waits before it moves anything, because all nodes may be stopping. */
 const graceMs = 1_000;
-/** The same where an absent node is likely to be back soon, or to get a successor. */
+/** The same where an absent node is likely to be back soon or to get a successor, and where newcomers may be short scripts. */
 const patienceMs = 5_000;
 /** How long a node that has its turn hands over primary roles. Other leaves may keep the map busy. */
 const drainMs = 10_000;
@@ -68,7 +69,7 @@ export type LeaveOutcome =
  * ```text
  * it returns, and every majority holds without it ──▶ away ──▶ free
  * it returns, and is needed ──▶ waiting ──┬─▶ the absent nodes are back ──▶ away ──▶ free
- *                                         ├─▶ proven nodes can take all that it has ──▶ making-way ──▶ free
+ *                                         ├─▶ other nodes can take all that it has ──▶ making-way ──▶ free
  *                                         └─▶ too few nodes stay ──▶ it stops with its vote and replicas
  * it goes for good ──▶ retiring ──▶ it has no vote and no replica ──▶ free
  * ```
@@ -83,6 +84,8 @@ export class Departure {
   readonly #since: Instant;
   /** The generations of the members that ran when the leave began. */
   readonly #membersAtStart: ReadonlyMap<NodeId, number | undefined>;
+  /** Undefined in a permanent leave, and until there is a map. */
+  #successors: Successors | undefined;
   #unblockedAt: Instant;
   #watchedAt: Instant;
   #watchedVersion: number | undefined;
@@ -110,8 +113,9 @@ export class Departure {
     return this.#outcome;
   }
 
+  /** Whether the leave may remove replicas. The only copy passes to a newcomer through a second one. */
   get mayShrink(): boolean {
-    return this.#plan.permanent;
+    return this.#plan.permanent || this.#successors?.isOnlyCopy === true;
   }
 
   get drainsUntil(): Instant | undefined {
@@ -134,6 +138,7 @@ export class Departure {
     }
     const { permanent, timeoutMs } = this.#plan;
     if (!permanent) this.#attendance.callSilent(heardMs / 3, now);
+    if (map && !permanent) this.#reviewSuccessors(map, now);
     if (map && this.#waitsInVain(map, now)) {
       this.#outcome = { kind: 'unaided', reason: 'too few nodes stay, so writes may fail until it returns' };
       return;
@@ -175,7 +180,18 @@ export class Departure {
     if (mark !== this.#ownMark(map)) return this.#withOwnMark(map, mark);
     if (mark === 'retiring' && this.#isEmpty(map, now)) return this.#withSelfRemoved(map);
     const replaces = this.#replacesAbsent(map, now) && holdsLease(now) && this.#hasHeir(map);
-    return replaces ? this.#turnover.withAbsentReplaced(map, now) : undefined;
+    const hasSuccessors = this.#toSpare(map) > this.#attendance.provenToSpare(map);
+    return replaces ? this.#turnover.withAbsentReplaced(map, now, hasSuccessors) : undefined;
+  }
+
+  #reviewSuccessors(map: ClusterMap, now: Instant): void {
+    this.#successors ??= new Successors(this.#ports.id, this.#attendance, map, this.#turnover.provenNodes);
+    if (msBetween(this.#since, now) >= this.#patienceMs) this.#successors.review(map, now);
+  }
+
+  /** How many more nodes stay than it takes to keep all copies, without this one. Negative if there are too few. */
+  #toSpare(map: ClusterMap): number {
+    return this.#successors?.toSpare(map) ?? this.#attendance.provenToSpare(map);
   }
 
   /** Invariant: no node is given up for a silence that was the stall of this process. */
@@ -204,9 +220,9 @@ export class Departure {
     return this.#hasWaited(map, now) && this.#canFillIn(map);
   }
 
-  /** Whether this node and the proven ones that stay can keep all copies between them. */
+  /** Whether this node and those that stay can keep all copies between them. */
   #canFillIn(map: ClusterMap): boolean {
-    return this.#attendance.provenToSpare(map) >= -1;
+    return this.#toSpare(map) >= -1;
   }
 
   /** Whether a node that returns has given the others time to come back, and no move under way can make it dispensable. */
@@ -214,8 +230,9 @@ export class Departure {
     if (this.#proposed !== 'waiting' || this.#isLastHeir(map)) return false;
     const attendance = this.#attendance;
     const isHelped = stillVacating(map).some(({ id }) => this.#canFillIn(map) || attendance.isPresent(id));
-    if (isHelped || attendance.provenToSpare(map) >= 0) return false;
-    const turnMs = map.roster.length < 3 ? graceMs : patienceMs + pointlessMs;
+    if (isHelped || this.#toSpare(map) >= 0) return false;
+    const awaitsNobody = map.roster.length < 3 && !this.#successors?.areInSight(map);
+    const turnMs = awaitsNobody ? graceMs : patienceMs + pointlessMs;
     const waitMs = this.#goesSecond(map) ? 2 * turnMs : turnMs;
     return msBetween(this.#since, now) >= Math.min(waitMs, this.#plan.timeoutMs);
   }
@@ -267,6 +284,10 @@ export class Departure {
   #freed(map: ClusterMap | undefined): LeaveOutcome {
     const { id, neighbours } = this.#ports;
     assert(map !== undefined || !this.#plan.permanent || this.#turnover.hasNewDisk, 'no used disk is given up unseen');
+    const isOnlyVoter = map?.voters.length === 1 && map.voters[0]!.id === id;
+    const isHeir = isOnlyVoter && map.roster.some((node) => node.id === id && isNewcomer(node));
+    if (isHeir && !this.#plan.permanent)
+      return { kind: 'unaided', reason: 'it has taken over from a node that left, which cannot serve without it' };
     const isNeeded = this.#plan.permanent && map !== undefined && neighbours.isInRoster && holdersIn(map).has(id);
     return isNeeded ? { kind: 'unaided', reason: 'no node stays' } : { kind: 'free' };
   }
@@ -275,13 +296,18 @@ export class Departure {
     if (this.#plan.permanent) return 'retiring';
     const canBeSpared = this.#canBeSpared(map, this.#attendance.rollCall.silentFor(heardMs, now));
     const isDue = this.#makesWay || hasHandOver(map) || (!canBeSpared && this.#hasWaited(map, now));
-    if (isDue && this.#attendance.provenToSpare(map) >= 0) return knowsProbation(map) ? 'making-way' : 'handing-over';
+    if (isDue && this.#toSpare(map) >= 0) return knowsProbation(map) ? 'making-way' : 'handing-over';
     return canBeSpared ? 'away' : 'waiting';
   }
 
   #hasWaited(map: ClusterMap, now: Instant): boolean {
     const isPatient = map.roster.some(hasDeparted) || this.#attendance.absent(map, now).length > 0;
-    return msBetween(this.#since, now) >= (isPatient ? patienceMs : graceMs);
+    return msBetween(this.#since, now) >= (isPatient ? this.#patienceMs : graceMs);
+  }
+
+  /** A short timeout must leave time for a hand-over. */
+  get #patienceMs(): number {
+    return Math.min(patienceMs, this.#plan.timeoutMs / 2);
   }
 
   #canBeSpared(map: ClusterMap, together: readonly NodeId[] = []): boolean {

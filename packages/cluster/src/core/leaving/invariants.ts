@@ -16,7 +16,7 @@ export function nodesNeeded({ roster, table, policies, voters, copiesReached = 1
   return Math.max(1 + Math.min(followers, policies.followersWanted), votes);
 }
 
-/** @param mayShrink Whether `self` is leaving for good. */
+/** @param mayShrink Whether `self` is leaving for good, or passes on the only copy. */
 export function assertLeaveStep(map: ClusterMap, next: MapContent, self: NodeId, mayShrink: boolean): void {
   assert(next.table === map.table, 'a leave only marks nodes, and primaries change the replicas');
   const before = new Map(map.roster.map((node) => [node.id, node]));

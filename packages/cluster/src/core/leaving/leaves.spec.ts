@@ -3,8 +3,9 @@ import { describe, expect, test } from 'vitest';
 import { cardOf, mapOf, placed, rosterNode } from '../../../test/maps.js';
 import { NodeDirectory } from '../node-directory.js';
 import { assertLeaveStep } from './invariants.js';
-import { markOf, withMark } from './leave-marks.js';
+import { markOf, withMark, withReturnOf } from './leave-marks.js';
 import { Leaves } from './leaves.js';
+import { withProven } from './newcomers.js';
 
 /**
  * Runs node `a` for 40 s among nodes that do nothing. The first three have the votes and the replicas. Returns each change that
@@ -172,11 +173,76 @@ describe('a node that returns', () => {
       { ...ofFive, events: { 6000: marks('e', 'away') } },
       '0 a waiting, 5 a making-way, 5 b replaced, 6 a waiting, 6 e replaced',
     ],
-    ['does not count on newcomers', { ...ofFive, events: { 0: areNew('de') } }, '0 a waiting, 8 unaided'],
     [
       'goes at once as the guest of a single node',
       { nodes: 'ab', map: { voters: [cardOf('b')] }, events: { 0: areNew('a') } },
       '0 a away, 0 free',
+    ],
+  ])('%s', (_title, given, expected) => expect(story({ plan: { permanent: false }, ...given })).toBe(expected));
+});
+
+describe('a plain leave that would end the majority', () => {
+  const besideNewcomers = (ids, given) => ({ ...given, events: { 0: areNew(ids), ...given.events } });
+  const lastOfThree = { marks: { b: 'away', c: 'waiting' }, down: 'b' };
+  const joined = (ids) => (map) => {
+    const added = [...ids].map((id) => rosterNode(id, { probation: 'newcomer' }));
+    return { roster: [...map.roster, ...added] };
+  };
+  const alone = { nodes: 'a', map: { copiesReached: 1 } };
+  const replicatedTo = (id) => (map) => ({ ...joined(id)(map), table: [placed('a', [id])] });
+  const ofTwo = {
+    nodes: 'ab',
+    down: 'b',
+    map: { copiesReached: 2 },
+    events: {
+      0: (map) => ({ ...joined('xy')(map), voters: [...'abx'].map(cardOf), table: [placed('a', [...'bx'])] }),
+      100: (map) => withReturnOf(withMark(map, ['b'], 'away'), 'b'),
+    },
+    planAtMs: 100,
+    ports: { holdsLease: (now) => now > plusMs(0, 100) },
+  };
+  test.each([
+    [
+      'hands over to three newcomers, after the time of a short script',
+      besideNewcomers('xyz', { ...lastOfThree, nodes: 'abcxyz' }),
+      '0 a waiting, 5 a making-way, 5 b replaced',
+    ],
+    [
+      'does so earlier under a short timeout',
+      besideNewcomers('xyz', { ...lastOfThree, nodes: 'abcxyz', plan: { permanent: false, timeoutMs: 4_000 } }),
+      '0 a waiting, 2 a making-way, 2 b replaced, 4 gave-up',
+    ],
+    ['does not to two', besideNewcomers('xy', { ...lastOfThree, nodes: 'abcxy' }), '0 a waiting, 8 unaided'],
+    [
+      'nor if one of three is silent',
+      besideNewcomers('xyz', { ...lastOfThree, nodes: 'abcxyz', silent: 'z' }),
+      '0 a waiting, 8 unaided',
+    ],
+    [
+      'nor if one has exited meanwhile',
+      besideNewcomers('xyz', { ...lastOfThree, nodes: 'abcxyz', crashes: { 4000: 'z' } }),
+      '0 a waiting, 8 unaided',
+    ],
+    [
+      'stops making way when one exits',
+      besideNewcomers('xyz', { ...lastOfThree, nodes: 'abcxyz', crashes: { 6000: 'z' } }),
+      '0 a waiting, 5 a making-way, 5 b replaced, 6 a waiting, 8 unaided',
+    ],
+    ['lets two newcomers succeed two nodes', ofTwo, '0 a waiting, 5 b replaced'],
+    [
+      'passes the only copy to one newcomer',
+      { ...alone, events: { 0: replicatedTo('x') } },
+      '0 a waiting, 5 a making-way',
+    ],
+    [
+      'goes on if that ends its probation meanwhile',
+      { ...alone, events: { 0: replicatedTo('x'), 2000: (map) => withProven(map, () => true) } },
+      '0 a waiting, 5 a making-way',
+    ],
+    [
+      'keeps it if the newcomer has exited',
+      { ...alone, events: { 0: replicatedTo('x') }, crashes: { 3000: 'x' } },
+      '0 a waiting, 3 unaided',
     ],
   ])('%s', (_title, given, expected) => expect(story({ plan: { permanent: false }, ...given })).toBe(expected));
 });

@@ -1,10 +1,10 @@
 import { msBetween, type Instant, type NodeId } from '@engram/kernel';
 import { removedMax } from '@engram/placement/internal/core';
-import type { ClusterMap, MapContent } from '@engram/placement';
+import type { ClusterMap, MapContent, RosterNode } from '@engram/placement';
 import type { Attendance } from './attendance.js';
 import { nodesNeeded } from './invariants.js';
 import { hasDeparted, isVacating, markOf, returns, withMark } from './leave-marks.js';
-import { provenIn, wouldTakeMajority } from './newcomers.js';
+import { newcomersIn, provenIn, wouldTakeMajority } from './newcomers.js';
 
 /** How long a node that has joined is taken for the successor of one that goes. */
 const newcomerMs = 60_000;
@@ -30,11 +30,17 @@ export class Turnover {
   readonly hasNewDisk: boolean;
   readonly #returnedAt = new Map<NodeId, Instant>();
   #goneSinceStart = new Set<NodeId>();
+  #provenNodes = 1;
 
   constructor(self: NodeId, hasNewDisk: boolean, attendance: Attendance) {
     this.#self = self;
     this.hasNewDisk = hasNewDisk;
     this.#attendance = attendance;
+  }
+
+  /** The size of the cluster without its newcomers. A node that one of them has replaced still counts. */
+  get provenNodes(): number {
+    return this.#provenNodes;
   }
 
   /** Whether a node had left before this process started, and has not returned. */
@@ -56,6 +62,7 @@ export class Turnover {
   mapChanged(map: ClusterMap, before: ClusterMap | undefined, now: Instant): void {
     const departed = map.roster.filter(hasDeparted).map(({ id }) => id);
     this.#goneSinceStart = new Set(departed.filter((id) => before === undefined || this.#goneSinceStart.has(id)));
+    this.#countProven(map);
     if (before === undefined || before.roster === map.roster) return;
     const earlier = new Map(before.roster.map((node) => [node.storageId, node]));
     for (const [id, at] of this.#returnedAt) if (msBetween(at, now) >= markAgainMs) this.#returnedAt.delete(id);
@@ -71,16 +78,28 @@ export class Turnover {
     if (earlier.size > 0) this.#formerDisks = [...this.#formerDisks, ...earlier.keys()].slice(-removedMax);
   }
 
-  /** The map in which the absent nodes are being replaced. Undefined if there are none. */
-  withAbsentReplaced(map: ClusterMap, now: Instant): MapContent | undefined {
+  /**
+   * The map in which the absent nodes are being replaced. Undefined if there are none.
+   *
+   * @param hasSuccessors Whether newcomers may get the majority, because it would otherwise end with the leave of this node.
+   */
+  withAbsentReplaced(map: ClusterMap, now: Instant, hasSuccessors = false): MapContent | undefined {
     const absent = this.#attendance.absent(map, now).filter((id) => {
       const at = this.#returnedAt.get(id);
       return at === undefined || msBetween(at, now) >= markAgainMs;
     });
     // A node that returns is a safer part of the majority than a newcomer.
-    const awaited = wouldTakeMajority(map, absent, nodesNeeded(map)) ? provenIn(map).filter(returns) : [];
+    const awaits = !hasSuccessors && wouldTakeMajority(map, absent, nodesNeeded(map));
+    const awaited = awaits ? provenIn(map).filter(returns) : [];
     const replaced = absent.filter((id) => !awaited.some((node) => node.id === id));
     return replaced.length > 0 ? withMark(map, replaced, 'replaced') : undefined;
+  }
+
+  #countProven(map: ClusterMap): void {
+    const newcomers = newcomersIn(map);
+    const isCounted = (node: RosterNode): boolean => !newcomers.has(node.id) && !isVacating(node) && !hasDeparted(node);
+    const { length } = map.roster.filter(isCounted);
+    this.#provenNodes = Math.max(length, newcomers.size > 0 ? this.#provenNodes : 1);
   }
 
   #returned(node: NodeId, now: Instant): void {

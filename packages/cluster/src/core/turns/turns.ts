@@ -451,6 +451,7 @@ export class Turns {
     if (!isKeptOutside(map) && !map.voters.some((voter) => voter.id === id)) return false;
     // A lease with less than a beat left has missed a renewal.
     const until = coordinator.lastUntil(node);
-    return until === undefined ? coordinator.withoutLeaseForMs(node, now) > 0 : msBetween(now, until) < beatMs;
+    const hasMissedRenewal = until !== undefined && msBetween(now, until) < beatMs;
+    return hasMissedRenewal || coordinator.withoutLeaseForMs(node, now) > 0;
   }
 }

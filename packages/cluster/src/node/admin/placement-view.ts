@@ -1,6 +1,7 @@
 /** Placement of the partitions as this node knows it, for the routes of placement and replication. */
 import type { NodeId, SpaceId } from '@engram/kernel';
 import type { ClusterMap, PartitionPlacement } from '@engram/placement';
+import { DEFAULT_PARTITIONS, partitionOf } from '@engram/placement/internal/core';
 import { imbalanceOf, nodeShares } from '@engram/placement/internal/node-shares';
 import type { ReplicationStatus } from '@engram/replication/core';
 import type { FormatStatus } from '../../core/cluster-formats.js';
@@ -42,6 +43,10 @@ export interface PlacementView {
    * True if a majority of the voters answers this node, or did a moment ago. Always true for a node that runs alone.
    */
   hasQuorum(): boolean;
+  /** Whether `hasQuorum` rests on answers from before a pause of this process. @default false */
+  hasMissedTime?(): boolean;
+  /** Whether this node can open no connection to any other. Those that are open may go on. @default false */
+  readonly cannotConnect?: boolean;
   /** Which majorities are lost. Absent on a node that runs alone. */
   readonly majority?: { readonly lost: LostMajority | undefined };
   /** Who keeps the map of the cluster. Undefined on a node that runs alone. */
@@ -86,6 +91,26 @@ export const unsplit: SplitStatus = {
   isInMinorityMode: false,
   unheard: [],
   exceptions: [],
+};
+
+/** The placement of a node that runs alone: it has every partition. */
+export const unplaced: PlacementView = {
+  map: () => undefined,
+  replication: () => undefined,
+  partitionOf: (space) => partitionOf(space, DEFAULT_PARTITIONS),
+  steward: () => undefined,
+  hasQuorum: () => true,
+  coordinator: undefined,
+  isAlive: () => true,
+  problemWith: () => undefined,
+  isInMinorityMode: false,
+  formats: undefined,
+  split: () => unsplit,
+  failure: undefined,
+  isRemoved: false,
+  hasLostVote: false,
+  refusals: () => ({ calls: 0, claims: 0 }),
+  comparisons: () => undefined,
 };
 
 /** Replicas that the map assigns to a node. `copies` includes those of which it is the primary. */

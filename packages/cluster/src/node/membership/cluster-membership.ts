@@ -272,7 +272,7 @@ export class ClusterMembership {
   }
 
   /**
-   * Starts replication. On a full disk the start is retried until there is room. Any other failure needs an operator.
+   * Starts replication. On a full disk, or without file descriptors, the start is retried. Any other failure needs an operator.
    */
   async #replicate(clusterId: ClusterId, founded: boolean, how?: JoinedHow): Promise<void> {
     if (this.#isClosed) return;
@@ -281,10 +281,11 @@ export class ClusterMembership {
       this.#lackOfRoom = undefined;
     } catch (error) {
       const reason = `this node cannot take part in replication: ${(error as Error).message}`;
-      const isFull = error instanceof EngramError && error.code === 'disk_full';
-      if (!isFull || this.#lackOfRoom === undefined) this.#options.log.error({ clusterId, err: error }, reason);
-      this.#lackOfRoom = isFull ? reason : undefined;
-      if (isFull) return void after(this.#clock, fullDiskPauseMs, () => void this.#replicate(clusterId, founded, how));
+      const isPassing = error instanceof EngramError && (error.code === 'disk_full' || error.code === 'overloaded');
+      if (!isPassing || this.#lackOfRoom === undefined) this.#options.log.error({ clusterId, err: error }, reason);
+      this.#lackOfRoom = isPassing ? reason : undefined;
+      if (isPassing)
+        return void after(this.#clock, fullDiskPauseMs, () => void this.#replicate(clusterId, founded, how));
       this.#failure = reason;
       this.#needsRestart ||= replicationFailureOf(error).needsRestart;
     }

@@ -1,10 +1,9 @@
 /** What the server and its APIs use of membership. Not a public entry point: it may change in any release. */
-export { type ClusterHealth, type ClusterHealthStatus } from './cluster-health.js';
 export type { MemberView } from './member-view.js';
 export { EventLog } from './event-log.js';
 export {
   clusterEventTypes,
-  healthOfCluster,
+  countsOfCluster,
   isAliveIn,
   isLostIn,
   removedFrom,

@@ -13,7 +13,7 @@ export interface NodeServices {
 }
 
 /** The `version` of a library node. Raise it with each release, so that a later one can tell which nodes to refuse. */
-export const libraryVersion = '5';
+export const libraryVersion = '6';
 
 /** What a node knows to be wrong with itself. Each text is a clause about the node, such as `its disk does not respond`. */
 export interface NodeCondition {

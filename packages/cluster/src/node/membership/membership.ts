@@ -4,7 +4,7 @@ import { EngramError, type NodeId } from '@engram/kernel';
 import { wallClockMs } from '@engram/kernel/internal/node';
 import type { ClusterMap } from '@engram/placement';
 import type { MemberState, SwimMetrics } from '@engram/swim';
-import { clusterHealth, countStates, type ClusterHealth } from './cluster-health.js';
+import { countNodes, countStates, type NodeCounts } from './node-counts.js';
 import type { MemberView } from './member-view.js';
 import type { EventLog } from './event-log.js';
 import { lostAfterMs } from '../../core/controller.js';
@@ -122,9 +122,9 @@ export function formationBlocker(membership: Membership): string | undefined {
   return formation?.state === 'forming' ? `the node belongs to no cluster yet: ${formation.reason}` : undefined;
 }
 
-/** Health over all nodes of the roster and all members, including the local node. Removed nodes are not counted. */
-export function healthOfCluster(membership: Membership): ClusterHealth {
-  return clusterHealth(counted(membership).map(({ state }) => state));
+/** Counts all nodes of the roster and all members, including the local node. Removed nodes are not counted. */
+export function countsOfCluster(membership: Membership): NodeCounts {
+  return countNodes(counted(membership).map(({ state }) => state));
 }
 
 function counted(membership: Membership): readonly MemberView[] {

@@ -53,7 +53,7 @@ test('a node lists itself first, and a member that it has never met as dead once
 
 test('a member shows its metadata and the time of its last change', () => {
   const { membership, swim, clock, lines, a } = reported();
-  const services = { http: 'a:2', grpc: 'a:3', version: '4' };
+  const services = { http: 'a:2', grpc: 'a:3', version: '5' };
   const condition = { lackOfRoom: { reason: 'full' }, problems: ['p'], warnings: ['w'], keyIds: ['k'] };
   a.metadata = { ...services, ...condition, minorityMode: true };
   clock.advance(7);
@@ -111,4 +111,21 @@ test.each([
   const { membership, lines } = reported({ contactSeeds });
   await membership.join({});
   expect(lines.join()).toMatch(expected);
+});
+
+test('the handover and the leave share one time limit', async () => {
+  const aborted: boolean[] = [];
+  const { membership, clock } = reported({
+    close() {},
+    handOver: async () => clock.advance(700),
+    async leave(_, signal: AbortSignal) {
+      for (const ms of [299, 1]) {
+        clock.advance(ms);
+        aborted.push(signal.aborted);
+      }
+      return { confirmed: true };
+    },
+  });
+  await membership.leave(1_000);
+  expect(aborted).toEqual([false, true]);
 });

@@ -2,11 +2,12 @@ import { expect, test } from 'vitest';
 import { mapOf, placed } from '../../../test/maps.js';
 import { SteppedClock } from '../../../test/stand-ins.js';
 import { FullDiskWrites } from './full-disk-writes.js';
-import { diskIsFull, diskIsLow } from './room-watch.js';
+import { diskIsFull, diskIsLow, lacksDescriptors } from './room-watch.js';
 
 const disks = {
   full: { reason: diskIsFull, cannotWrite: true },
   low: { reason: diskIsLow },
+  starved: { reason: lacksDescriptors, cannotWrite: true },
   failed: { reason: 'its log has failed', cannotWrite: true },
 };
 
@@ -40,6 +41,7 @@ test.each([
   [{ b: 'full' }, 'quorum', 'written', 'written'],
   [{ b: 'full' }, 'all', 'disk_full', 'disk_full'],
   [{ b: 'failed' }, 'all', 'log_failed', 'log_failed'],
+  [{ b: 'starved' }, 'all', 'overloaded', 'overloaded'],
   [{ b: 'full', c: 'low' }, 'local', 'written', 'written'],
   [{ b: 'full', c: 'low' }, 'replica', 'disk_full', 'written'],
   [{ b: 'full', c: 'low' }, 'quorum', 'disk_full', 'written'],

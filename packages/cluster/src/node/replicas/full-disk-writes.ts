@@ -1,11 +1,12 @@
 /** What happens to a write while the disk of its primary, or those of its followers, take nothing. */
 import { EngramError, nowMs, type Clock, type NodeId } from '@engram/kernel';
+import { descriptorsHint } from '@engram/kernel/internal/node';
 import { replicasOf } from '@engram/placement/internal/core';
 import type { AckLevel } from '@engram/replication/core';
 import type { ClusterCore } from '../../core/cluster-core.js';
 import type { NewWrite } from './replicated-log.js';
 import type { StorageRoom } from './replicated-state.js';
-import { diskIsFull, diskIsLow } from './room-watch.js';
+import { diskIsFull, diskIsLow, lacksDescriptors } from './room-watch.js';
 
 /** How long a write waits for the successor of a primary that cannot write. It takes a few round trips and syncs. */
 const successorMs = 3_000;
@@ -116,6 +117,10 @@ export class FullDiskWrites {
   #refusal(nodes: readonly NodeId[]): EngramError {
     const reasons = nodes.map((node) => this.#ports.core()?.lackOfRoomOf(node)?.reason);
     const named = nodes.map((node, at) => `${node}: ${reasons[at]}`).join('; ');
+    if (reasons.includes(lacksDescriptors))
+      return new EngramError('overloaded', `Too few replicas of this space can write (${named}).`, {
+        hint: descriptorsHint,
+      });
     return new EngramError(
       reasons.includes(diskIsFull) || reasons.includes(diskIsLow) ? 'disk_full' : 'log_failed',
       `Too few replicas of this space can write (${named}).`,

@@ -260,6 +260,11 @@ function indeterminate(
           hint,
           details,
         });
+      if (logError?.code === 'overloaded')
+        return new EngramError('unavailable', 'The log of the primary refused the write, but a follower may have it.', {
+          hint,
+          details,
+        });
       return new EngramError('log_failed', 'The log failed during the write, so the write may exist after a restart.', {
         hint,
         details,

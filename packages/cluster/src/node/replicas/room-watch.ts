@@ -12,6 +12,7 @@ const rewordAfterMs = 30_000;
 const reasonLengthMax = 120;
 
 export const diskIsFull = 'its disk is full';
+export const lacksDescriptors = 'it has no file descriptor left';
 export const logHasFailed = 'its log has failed';
 const replicationHasStopped = 'its replication has stopped';
 /** Such a node takes no new data, but can still write what frees room. */
@@ -21,6 +22,8 @@ interface RoomWatchPorts {
   readonly clock: Clock;
   /** The states of the write-ahead log and of the log with the votes and promises. */
   logs(): readonly (LogState | undefined)[];
+  /** Whether the write-ahead log is `full` because it cannot open a file. */
+  isOutOfDescriptors?(): boolean;
   /** Whether replication has stopped for good while the process runs. */
   hasFailed(): boolean;
   /** Why the store cannot commit. */
@@ -77,6 +80,7 @@ export class RoomWatch {
     const logs = this.#ports.logs();
     if (logs.includes('failed')) return { reason: logHasFailed, cannotWrite: true };
     if (this.#ports.hasFailed()) return { reason: replicationHasStopped, cannotWrite: true };
+    if (this.#ports.isOutOfDescriptors?.()) return { reason: lacksDescriptors, cannotWrite: true };
     const level = this.#ports.level();
     const disk = logs.includes('full') || level === 'exhausted' ? diskIsFull : this.#ports.storeProblem();
     if (disk !== undefined) return { reason: printable(disk), cannotWrite: true };

@@ -13,7 +13,7 @@ interface Voter {
 }
 
 /**
- * Retries a vote that a full disk refused until there is room. A voter that gave up would be missed only at the
+ * Retries a vote that a full disk or a lack of file descriptors refused, until that ends. A voter that gave up would be missed only at the
  * next failover, perhaps weeks later. The vote is lost only if it is unknown what the disk has stored.
  */
 export async function persistVote(state: Pick<StateStore, 'putVote'>, bytes: Uint8Array, voter: Voter): Promise<void> {
@@ -23,7 +23,8 @@ export async function persistVote(state: Pick<StateStore, 'putVote'>, bytes: Uin
       return voter.dispatch({ kind: 'vote-persisted' });
     } catch (error) {
       const { code, message } = error as EngramError;
-      if (code !== 'disk_full') return voter.dispatch({ kind: 'vote-persist-failed', reason: message });
+      if (code !== 'disk_full' && code !== 'overloaded')
+        return voter.dispatch({ kind: 'vote-persist-failed', reason: message });
       await sleep(voter.clock, diskRetryMs);
     }
   }

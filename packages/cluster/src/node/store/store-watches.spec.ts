@@ -5,7 +5,7 @@ import { never } from '../../core/store/rows.js';
 import { ChangeWaits } from './change-waits.js';
 import { StoreWatches } from './store-watches.js';
 
-/** Watches at the polls of a primary. One that `isOld` knows no groups. */
+/** Watches at the polls of a primary. */
 function watching(primary = {}) {
   const [clock, log, primaries, rows, seen] = [new SteppedClock(), recordedLog(), {}, new Map(), []];
   const counts = { reads: 0, openPolls: 0 };
@@ -15,7 +15,6 @@ function watching(primary = {}) {
   async function call(_partition, request) {
     if (primary.error) return failure(primary.error);
     if (request.verb === 'get') return (counts.reads++, rowOf(request.key));
-    if (primary.isOld && request.key === '') return resultOf('done');
     counts.openPolls++;
     return waits.serve(request).finally(() => counts.openPolls--);
   }
@@ -38,20 +37,6 @@ test('each watch gets each version once, and an expiry', async () => {
   for (const end of ends) end();
   await pass(10_000);
   expect([seen.join(), counts.openPolls]).toEqual(['a1,a1,a2,b3,b0', 0]);
-});
-
-test('a primary that knows no groups is reported once, and its changes arrive after its upgrade', async () => {
-  const primary = { isOld: true };
-  const { pass, add, set, seen, log } = watching(primary);
-  const hints: string[] = [];
-  log.warn = ({ err }) => hints.push(err.hint);
-  add('a');
-  for (let round = 0; round < 5; round++) await pass(200);
-  await set('a', 1);
-  expect(hints).toEqual([expect.stringContaining('upgrade to 0.8.0 first')]);
-  primary.isOld = false;
-  await pass(200);
-  expect(seen).toEqual(['a0', 'a1']);
 });
 
 test('300 keys share three polls, a change costs one read, and short watches leave no poll behind', async () => {

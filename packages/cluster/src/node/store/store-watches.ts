@@ -3,7 +3,6 @@ import { sleep } from '@engram/kernel/node';
 import { inContextOfCaller } from '@engram/kernel/internal/node';
 import { awaitChangeMs, type Request } from '../../core/store/commands.js';
 import type { Binary } from '../../core/store/rows.js';
-import { olderNodesHint } from '../membership/incompatible-release.js';
 import type { CallerPorts } from './caller-ports.js';
 import { ChangePolls } from './change-polls.js';
 import { requestOf, type StoreCaller } from './store-caller.js';
@@ -98,9 +97,7 @@ export class StoreWatches {
   async #call(partition: number, request: Request): Promise<Response | undefined> {
     const { log, host } = this.#ports;
     try {
-      const response = await this.#caller.call(partition, request, callMs);
-      if (request.verb === 'await-change') checkHasPage(response);
-      return response;
+      return await this.#caller.call(partition, request, callMs);
     } catch (error) {
       if (!(error as EngramError).retryable && !this.#hasWarned) {
         this.#hasWarned = true;
@@ -119,12 +116,4 @@ export class StoreWatches {
       this.#ports.log.error({ err: error }, 'a listener of the store has thrown');
     }
   }
-}
-
-/** A primary that knows no polls of groups reports a change at once, and names no key. */
-function checkHasPage({ outcome, value }: Response): void {
-  if (outcome === 'done' && value === '')
-    throw new EngramError('precondition_failed', 'The primary runs a release before 0.8.0, and reports no changes.', {
-      hint: olderNodesHint,
-    });
 }

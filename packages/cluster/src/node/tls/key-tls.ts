@@ -39,6 +39,4 @@ const keyTls: PeerEncryption = {
       `${peer} does not encrypt its traffic, so ${incompatibleReason([{ id: 'it', release: '0.3.0 or earlier' }])}.`,
     );
   },
-  // No plain connection is ever accepted.
-  enforce: () => undefined,
 };

@@ -10,6 +10,7 @@ import {
   type PeerIdentity,
   callPeer,
 } from '@engram/peers';
+import { ClosedPorts } from './closed-ports.js';
 import { Detours, type DetourPorts } from './detours.js';
 import { HandshakeTimeouts } from './handshake-timeouts.js';
 import { Tunnel } from './relay.js';
@@ -18,12 +19,17 @@ import { connectTcp, type Connect } from './tcp.js';
 /** For a call that names no timeout. */
 const usualHandshakeMs = 2_000;
 
+/** `late`: the machine has accepted the connection, and the process has not answered in time. */
+type ProbeOutcome = 'answered' | 'late' | 'not-accepted';
+
 /** What a node needs to reach another through a third one, and to be that third one. @internal */
 export interface Relaying extends Omit<DetourPorts, 'clock' | 'addressOf' | 'notReached' | 'probe'> {
   /** Opens a connection without encryption, because those that pass a relay have their own. */
   readonly connectPlain: Connect;
   /** Encrypts a connection that passes a relay. @default nodes do not encrypt */
   readonly encrypt?: ((tunnel: ByteStream, address: string, node: NodeId) => ByteStream) | undefined;
+  /** The peers that run and take no new connection have changed. */
+  portsClosed?(peers: readonly NodeId[]): void;
 }
 
 /** How streams to other nodes are opened. */
@@ -51,6 +57,8 @@ export interface PeerDialerOptions {
 export class PeerDialer {
   /** Undefined without `relaying`. @internal */
   readonly detours: Detours | undefined;
+  /** Undefined without `relaying`. @internal */
+  readonly closedPorts: ClosedPorts | undefined;
   readonly #options: PeerDialerOptions;
   readonly #clock: Clock;
   readonly #timeouts: HandshakeTimeouts<NodeId>;
@@ -69,7 +77,17 @@ export class PeerDialer {
         clock,
         addressOf: options.addressOf,
         notReached: (peer, address) => options.onNotReached?.(peer, address),
-        probe: (peer, via, done) => this.#probe(peer, via, done),
+        probe: (peer, via, done) => this.#probe(peer, via, (outcome) => done(outcome === 'answered')),
+      });
+    const { relaying } = options;
+    this.closedPorts =
+      relaying &&
+      new ClosedPorts({
+        clock,
+        running: () => relaying.relays(),
+        isCalledDirectly: (peer) => !relaying.isGone(peer) && this.detours?.via(peer) === undefined,
+        probe: (peer, done) => this.#probe(peer, undefined, (outcome) => done(outcome !== 'not-accepted')),
+        changed: (peers) => relaying.portsClosed?.(peers),
       });
   }
 
@@ -105,12 +123,16 @@ export class PeerDialer {
       opened: () => {
         isOpen = true;
         if (via === undefined) this.detours?.reached(peer);
+        this.closedPorts?.reached(peer);
         listener.opened?.();
       },
       closed: (end) => {
         if (!isOpen && end.by !== 'us') this.#options.onNotReached?.(peer, address);
         listener.closed(end);
-        if (!isOpen && isUnanswered(end)) this.detours?.failed(peer, relay);
+        if (isOpen || !isUnanswered(end)) return;
+        this.detours?.failed(peer, relay);
+        // The other channels try again by themselves.
+        if (call.channel === 'forwarding') this.closedPorts?.check(peer);
       },
     });
   }
@@ -118,6 +140,7 @@ export class PeerDialer {
   /** Opens a plain connection to a node, for another node that this one relays. @internal */
   connectFor(target: NodeId): ByteStream | undefined {
     if (!this.canCall(target)) return undefined;
+    this.closedPorts?.suspect(target);
     return this.#keep(target, this.#options.relaying!.connectPlain(this.addressOf(target)!, target));
   }
 
@@ -150,6 +173,7 @@ export class PeerDialer {
     via: NodeId | undefined,
     { channel, stream }: Pick<Parameters<typeof callPeer>[1], 'channel' | 'stream'>,
     listener: FrameListener,
+    onLate?: () => void,
   ): FrameStream {
     const { self, maxMessageBytes, connect = connectTcp } = this.#options;
     const connection = via === undefined ? connect(this.addressOf(peer)!, peer) : this.#tunnel(peer, via);
@@ -169,8 +193,10 @@ export class PeerDialer {
       closed: (end) => {
         // The kernel of a starved peer still accepts connections. A longer wait for one that is cut off would only delay the next attempt.
         const isConnected = 'connecting' in connection && connection.connecting === false;
-        if (!isOpen && isConnected && end.error?.code === 'deadline_exceeded')
+        if (!isOpen && isConnected && end.error?.code === 'deadline_exceeded') {
           this.#timeouts.timedOut(peer, handshakeMs);
+          onLate?.();
+        }
         listener.closed(end);
       },
     });
@@ -180,20 +206,26 @@ export class PeerDialer {
     const { stream, encrypt } = this.#options.relaying!;
     // A frame of the largest size may follow others that still wait.
     const limits = { ...stream(), outboxBytesMax: 2 * this.#options.maxMessageBytes + 2 ** 20 };
-    const tunnel = Tunnel.to(peer, this.#clock, (listener) =>
-      this.#call(via, undefined, { channel: 'relay', stream: limits }, listener),
-    );
+    const tunnel = Tunnel.to(peer, this.#clock, (listener) => {
+      const opened = (): void => {
+        this.closedPorts?.suspect(peer);
+        listener.opened?.();
+      };
+      return this.#call(via, undefined, { channel: 'relay', stream: limits }, { ...listener, opened });
+    });
     return encrypt?.(tunnel, this.addressOf(peer)!, peer) ?? tunnel;
   }
 
-  #probe(peer: NodeId, via: NodeId | undefined, done: (isReached: boolean) => void): void {
-    if (!this.canCall(peer) || (via !== undefined && !this.canCall(via))) return done(false);
-    const frames = this.#call(
-      peer,
-      via,
-      { channel: 'register', stream: this.#options.relaying!.stream() },
-      { opened: () => frames.close('a probe'), received: () => undefined, closed: ({ by }) => done(by === 'us') },
-    );
+  #probe(peer: NodeId, via: NodeId | undefined, done: (outcome: ProbeOutcome) => void): void {
+    if (!this.canCall(peer) || (via !== undefined && !this.canCall(via))) return done('not-accepted');
+    let failure: ProbeOutcome = 'not-accepted';
+    const listener: FrameListener = {
+      opened: () => frames.close('a probe'),
+      received: () => undefined,
+      closed: ({ by }) => done(by === 'us' ? 'answered' : failure),
+    };
+    const call = { channel: 'register', stream: this.#options.relaying!.stream() } as const;
+    const frames = this.#call(peer, via, call, listener, () => (failure = 'late'));
   }
 
   #keep(peer: NodeId, connection: ByteStream): ByteStream {

@@ -158,6 +158,8 @@ const warnAfterFailures = 4;
 /** Maximum number of refused calls that are logged. A refused peer keeps trying. */
 const refusalsToLog = 20;
 
+const takesNoConnections: CallProblem = { reason: 'No new connection to it can be opened.', isRefusal: false };
+
 interface ReplicationStream {
   readonly peer: NodeId;
   readonly role: 'opened' | 'accepted';
@@ -219,6 +221,7 @@ export class PeerLinks {
     this.#stopSweeping = inStep(clock, this.#timings.sweepMs, () => {
       this.checkAddresses();
       this.dialer.detours?.sweep();
+      this.dialer.closedPorts?.sweep();
     });
   }
 
@@ -382,7 +385,8 @@ export class PeerLinks {
 
   /** Why this node cannot call another one. Undefined while it can, and for a node that it does not call. */
   problemWith(node: NodeId): CallProblem | undefined {
-    return this.#control.get(node)?.problem;
+    const isClosed = this.dialer.closedPorts?.has(node) === true;
+    return this.#control.get(node)?.problem ?? (isClosed ? takesNoConnections : undefined);
   }
 
   /** Returns the connections and streams that are open now, with their queues, for diagnostics. */

@@ -2,6 +2,7 @@ import type { ClusterId, NodeId } from '@engram/kernel';
 import type { ClusterMap } from '@engram/placement';
 import type { ReplicationInput } from '@engram/replication/internal/core';
 import type { ClusterEvent, NodeInfo, SeenNode } from '../../core/cluster-messages.js';
+import { unheardIn } from '../../core/control-codec.js';
 import type { ReplicatedNodeOptions } from '../driver-options.js';
 import { NodeAddresses } from '../membership/node-addresses.js';
 import { PeerLinks, type ForwardedCalls } from './peer-links.js';
@@ -61,10 +62,10 @@ export class PeerNetwork {
               isGone: (node) => !this.#seen.some((seen) => seen.id === node && seen.alive),
               relays: () => this.#seen.filter((seen) => isRunning(seen) && seen.card).map((seen) => seen.id),
               changed: (peer) => this.#replicate({ kind: 'peer-back', peer }),
+              portsClosed: (nodes) => local.dispatch({ kind: 'ports-closed', nodes }),
             },
       random: () => linkRandom.float(),
-      onControl: (from, bytes) =>
-        local.isReplicating() ? local.dispatch({ kind: 'control-received', from, bytes }) : local.onRumour(bytes),
+      onControl: (from, bytes) => this.#controlReceived(from, bytes),
       replication: {
         opened: (peer, stream) => {
           local.onNewStream(peer);
@@ -137,6 +138,13 @@ export class PeerNetwork {
     const map = this.#local.map();
     if (map === undefined || this.#local.wasRecovered()) return true;
     return map.roster.some(({ id }) => id === node) || this.#seen.some(({ id }) => id === node);
+  }
+
+  #controlReceived(from: NodeId, bytes: Uint8Array): void {
+    if (!this.#local.isReplicating()) return this.#local.onRumour(bytes);
+    // A node that forwards no requests learns of a closed port only from such a report.
+    for (const node of unheardIn(bytes)) this.links.dialer.closedPorts?.suspect(node);
+    this.#local.dispatch({ kind: 'control-received', from, bytes });
   }
 
   #replicate(event: ReplicationInput): void {

@@ -6,7 +6,7 @@ import { Writable } from 'node:stream';
 import { ManualClock, parseClusterId, parseNodeId } from '@engram/kernel';
 import { callPeer } from '@engram/peers';
 import { Keyring } from '@engram/swim';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { issue } from '../../../test/certificates.js';
 import { PeerNode } from '../../../test/peer-nodes.js';
 import { machineHost, type Host } from '../host.js';
@@ -39,6 +39,7 @@ async function threeNodes(hostOf: (node: string) => Host, keyring?: Keyring) {
   const dropping = await listenTcp('127.0.0.1:0', (connection) => connection.destroy());
   onTestFinished(dropping.close);
   const relayed: Buffer[] = [];
+  const blamed = new Map();
   let detoured = (): void => undefined;
   const nodes = new Map<string, PeerNode>();
   for (const id of ['a', 'b', 'c']) {
@@ -50,6 +51,7 @@ async function threeNodes(hostOf: (node: string) => Host, keyring?: Keyring) {
       isGone: () => false,
       relays: () => [parseNodeId('c')],
       changed: () => detoured(),
+      portsClosed: (peers) => blamed.set(id, peers),
     };
     const node = new PeerNode(id, (peer) => addresses.get(peer), {
       connect: (address, peer) =>
@@ -64,7 +66,7 @@ async function threeNodes(hostOf: (node: string) => Host, keyring?: Keyring) {
     nodes.set(id, node);
   }
   const detour = new Promise<void>((resolve) => (detoured = resolve));
-  return { a: nodes.get('a')!, b: nodes.get('b')!, addresses, relayed, detour };
+  return { a: nodes.get('a')!, b: nodes.get('b')!, addresses, relayed, detour, blamed };
 }
 
 test.each([
@@ -93,6 +95,19 @@ test.each([
     await b.until('closed');
   },
 );
+
+test.each([
+  ['without TLS', machineHost, undefined],
+  ['with a key and certificates', encrypted, new Keyring(randomBytes(32))],
+])('the caller and its relay both find the port that refuses them, %s @slow', async (_, hostOf, keyring) => {
+  const { a, b, addresses, blamed } = await threeNodes(hostOf, keyring);
+  const closed = await listenTcp('127.0.0.1:0', () => undefined);
+  closed.close();
+  addresses.set('b', `127.0.0.1:${closed.port}`);
+  a.links.openStream(b.id);
+  await vi.waitFor(() => expect(Object.fromEntries(blamed)).toEqual({ a: ['b'], c: ['b'] }), 30_000);
+  expect(a.links.problemWith(b.id)).toMatchObject({ isRefusal: false });
+});
 
 test.each([
   ['c', 'nobody', 0x80, 'does not know the target'],

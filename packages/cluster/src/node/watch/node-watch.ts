@@ -1,4 +1,4 @@
-import type { Clock, Log, NodeId } from '@engram/kernel';
+import type { Clock, Instant, Log, NodeId } from '@engram/kernel';
 import type { ClusterMap } from '@engram/placement';
 import { replicasOf } from '@engram/placement/internal/core';
 import type { SwimMetrics } from '@engram/swim';
@@ -9,10 +9,15 @@ import { partitionsShortOf, partitionsWithoutMajority } from '../replicas/replic
 import { logHasFailed } from '../replicas/room-watch.js';
 import type { ReplicatingNode } from '../replicating-node.js';
 import { CallWatch, type CallMetrics } from './call-watch.js';
+import { ObstacleWatch, type ObstacleFacts } from './obstacle-watch.js';
 import { RedundancyWatch, type Redundancy } from './redundancy-watch.js';
 
 /** The state of a node at one moment, and its counters since its start. Later releases may add fields. */
 export interface NodeMetrics {
+  /**
+   * Whether calls through this node are served. It is false until `ready()` resolves, during a leave, after a failure, and while
+   * the node has lacked a majority, a primary or its lease for longer than a failover takes.
+   */
   readonly isReady: boolean;
   readonly hasFailed: boolean;
   /** Whether a majority of the voters has answered within the last seconds. */
@@ -59,6 +64,7 @@ export class NodeWatch {
   readonly #node: ReplicatingNode;
   readonly #events: NodeEvents;
   readonly #redundancy: RedundancyWatch;
+  readonly #obstacles: ObstacleWatch;
   readonly #counts = countsIn({
     isAlive: (node) => this.#isAlive(node),
     whyCannotWrite: (node) => this.#node.driver.whyCannotWrite(node),
@@ -67,6 +73,7 @@ export class NodeWatch {
 
   constructor(node: ReplicatingNode, events: NodeEvents, clock: Clock, advice = new Advice(), log?: Log) {
     this.#redundancy = new RedundancyWatch(log ?? { warn: () => undefined });
+    this.#obstacles = new ObstacleWatch(() => this.#obstacleFacts(clock.now()));
     this.advice = advice;
     this.calls = new CallWatch(node.id, clock, advice);
     this.#node = node;
@@ -75,11 +82,11 @@ export class NodeWatch {
   }
 
   metrics(): NodeMetrics {
-    const { id, driver, failure, isClosing, waitsFor, peers } = this.#node;
+    const { id, driver, peers } = this.#node;
     const [map, status, counters] = [driver.map(), driver.replication(), driver.core?.replicationCounters()];
     const [table, followers] = [map?.table ?? [], status?.peers ?? []];
     return {
-      isReady: waitsFor === undefined && (failure ?? this.#failure) === undefined && !isClosing,
+      isReady: this.#isReady,
       hasFailed: this.#failure !== undefined,
       hasQuorum: driver.hasQuorum(),
       partitions: {
@@ -111,6 +118,27 @@ export class NodeWatch {
     if (reason !== undefined && !wasFailed) this.#events.emit('failed', { reason: this.advice.text(reason) });
   }
 
+  get #isReady(): boolean {
+    const { driver, failure, isClosing, waitsFor } = this.#node;
+    const isGoing = isClosing || driver.core?.leaves.isPlanned === true;
+    return waitsFor === undefined && (failure ?? this.#failure) === undefined && !isGoing && !this.#obstacles.isBlocked;
+  }
+
+  #obstacleFacts(now: Instant): ObstacleFacts {
+    const { driver } = this.#node;
+    const { core } = driver;
+    return {
+      map: driver.map(),
+      hasQuorum: driver.hasQuorum(),
+      // The locks of `openCluster` are keys of the store.
+      lacksLeaseForLocks: core !== undefined && !core.hasNamedMembers && !core.holdsLease(now),
+      distrustsDisk: core !== undefined && core.disk.state !== 'ok',
+      // Calls to a node succeed without its metadata, which a closed port of membership withholds.
+      counts: (node) => core?.isAlive(node) === true && core.hears(node, now) && !driver.whyCannotWrite(node),
+      canCall: (node) => driver.problemWith(node) === undefined,
+    };
+  }
+
   /** A removal is asked for, and so no failure. */
   get #failure(): string | undefined {
     const { driver, membership } = this.#node;
@@ -129,6 +157,7 @@ export class NodeWatch {
     const lacksVoters = driver.coordinator.name === 'builtin' && (map === undefined || !driver.hasQuorum());
     const isAlive = (node: NodeId): boolean => this.#isAlive(node);
     driver.majority.check({ map, lacksVoters, isAlive, missed: map ? [] : this.#missed() }, this.recovery);
+    if (map) this.#obstacles.check();
     if (map && driver.hasQuorum()) this.#redundancy.check(map, isAlive);
   }
 

@@ -41,6 +41,14 @@ export class QuorumWatch {
     );
   }
 
+  /** A paused process finds its lease expired only when it wakes, so its grace would begin long after the lease has ended. */
+  get hasMissedTime(): boolean {
+    const now = this.#clock.now();
+    const { core } = this.#node;
+    if (core === undefined || core.hearsMajority(now)) return false;
+    return core.leaseHeldUntil === undefined || msBetween(core.leaseHeldUntil, now) >= quorumGraceMs;
+  }
+
   missingEntries(partition: number): number | undefined {
     const status = this.#node.core?.partition(partition);
     if (

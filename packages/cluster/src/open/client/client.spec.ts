@@ -10,7 +10,15 @@ import { encodeJson } from '../protocol/messages.js';
 
 const remote = { peers: 'a', key: Buffer.alloc(32).toString('base64') };
 const member = { ...remote, directory: '/data' };
-const usual = { node: 'a', hasPeers: true, version: 1, format: 5, nodes: [{ id: 'a' }], primaries: [0] };
+const usual = {
+  node: 'a',
+  hasPeers: true,
+  cluster: 'engram',
+  version: 1,
+  format: 5,
+  nodes: [{ id: 'a' }],
+  primaries: [0],
+};
 
 /** A client on a stand-in for its machine, whose node has an empty store. A test changes `world` to stage a fault. */
 function opened(options, given) {
@@ -20,7 +28,7 @@ function opened(options, given) {
   const service = {
     partitions: 1,
     view: () => encodeJson({ ...usual, ...world.view }),
-    call: async () => encodeJson({ failure: world.failure, metrics: world.metrics }),
+    call: async () => encodeJson({ failure: world.failure, waitsFor: world.waitsFor, metrics: world.metrics }),
     storeAtOnce() {},
     store: (_partition, { verb }) =>
       host
@@ -68,7 +76,8 @@ function opened(options, given) {
 test.each([
   ['serves', {}, {}, undefined],
   ['serves elsewhere', remote, {}, undefined],
-  ['catches up', {}, { metrics: { hasQuorum: true } }, 'open'],
+  ['cannot write', {}, { metrics: { isReady: false, hasQuorum: true } }, undefined],
+  ['catches up', {}, { waitsFor: 'entries', metrics: { hasQuorum: true } }, 'open'],
   ['has no majority', {}, { metrics: { isReady: true } }, 'open'],
   ['is not finalized', {}, { view: { format: 4 } }, 'precondition_failed'],
   ['has failed', {}, { failure: 'disk' }, 'precondition_failed'],

@@ -222,7 +222,9 @@ export class Client implements Cluster {
       });
     if (waitsFor !== undefined) tell(advice.text(`node ${node} waits for: ${waitsFor.replace(/^waiting for /, '')}`));
     this.#router.primaryOf(0);
-    if (!metrics.isReady || !metrics.hasQuorum) throw new EngramError('not_ready', `Node ${node} is not ready.`);
+    // A full disk ends `isReady`, and a process must still start to read and to delete.
+    const hasJoined = waitsFor === undefined && failure === undefined && !metrics.hasFailed;
+    if (!hasJoined || !metrics.hasQuorum) throw new EngramError('not_ready', `Node ${node} is not ready.`);
   }
 
   #openTopics(): Topics {

@@ -1,6 +1,7 @@
 import type { DiscoverySource } from '@engram/discovery';
 import { EngramError, every, nowMs, type Log, type NodeId } from '@engram/kernel';
 import type { ByteStream } from '@engram/peers';
+import { olderNodesHint } from '../../node/membership/incompatible-release.js';
 import type { Devices } from '../devices.js';
 import { DirectoryUser } from '../directory-user.js';
 import type { Settings } from '../options.js';
@@ -251,12 +252,16 @@ export class Connections {
 
   #hasOtherName({ cluster }: View): boolean {
     const wanted = this.#ports.settings.cluster;
-    return wanted !== undefined && cluster !== undefined && cluster !== wanted;
+    return wanted !== undefined && cluster !== wanted;
   }
 
   #objectionTo(view: View, target: Target): Error | undefined {
     const { node, hasPeers, clusterId, isRemoved } = view;
     const { peers, directory, cluster } = this.#ports.settings;
+    if (view.cluster === undefined)
+      return new EngramError('precondition_failed', `Node ${node} runs a release before 0.9.0.`, {
+        hint: olderNodesHint,
+      });
     if (this.#hasOtherName(view))
       return new EngramError(
         'precondition_failed',

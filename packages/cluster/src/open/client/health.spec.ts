@@ -3,10 +3,10 @@ import { expect, test, vi } from 'vitest';
 import { failure, SteppedClock, tracked } from '../../../test/stand-ins.js';
 import { healthOf } from './health.js';
 
-const statusWith = ({ hasQuorum = true, total = 4, withoutMajority = 0, canLoseNode, ...rest }) => ({
+const statusWith = ({ isReady = true, hasQuorum = true, total = 4, withoutMajority = 0, canLoseNode, ...rest }) => ({
   node: 'a',
   ...rest,
-  metrics: { hasQuorum, partitions: { total, withoutMajority }, redundancy: { canLoseNode } },
+  metrics: { isReady, hasQuorum, partitions: { total, withoutMajority }, redundancy: { canLoseNode } },
 });
 
 /** The health within 600 ms, by a router whose only link answers with `call`. */
@@ -22,7 +22,10 @@ const ill = { isReachable: true, hasMajority: false, canLoseNode: false };
 test.each([true, false])(
   'a node is asked again until it has a majority, and says if one can be lost: %s',
   async (canLoseNode) => {
-    const [call, reconnect] = [vi.fn(async () => statusWith({ canLoseNode, waitsFor: 'replicas' })), vi.fn()];
+    const [call, reconnect] = [
+      vi.fn(async () => statusWith({ canLoseNode, isReady: false, waitsFor: 'replicas' })),
+      vi.fn(),
+    ];
     call.mockImplementationOnce(() => failure('unavailable')).mockResolvedValueOnce(statusWith({ hasQuorum: false }));
     expect(await healthBy(call, { reconnect })).toEqual({ isReachable: true, hasMajority: true, canLoseNode });
     expect([call.mock.calls.length, reconnect.mock.calls.length]).toEqual([3, 2]);
@@ -35,6 +38,7 @@ test.each([
   [{ hasQuorum: false, waitsFor: 'voters' }, 'Node a is not ready: it waits for: voters.'],
   [{ hasQuorum: false }, 'Node a reaches no majority.'],
   [{ withoutMajority: 1 }, '1 of 4 partitions have no majority.'],
+  [{ isReady: false }, 'Node a is stopping, or does not reach the primary of every partition.'],
 ])('the problem of a node with %j is: %s', async (status, problem) => {
   expect(await healthBy(async () => statusWith(status))).toEqual({ ...ill, problem });
 });

@@ -55,13 +55,16 @@ export function withoutMajorityReason({ withoutMajority, total }: NodeStatus['me
   return `${withoutMajority} of ${total} partitions have no majority`;
 }
 
-function problemOf(status: NodeStatus): string | undefined {
+export function problemOf(status: NodeStatus): string | undefined {
   const { node, failure, waitsFor } = status;
-  const { hasQuorum, partitions } = status.metrics;
+  const { isReady, hasFailed, hasQuorum, partitions } = status.metrics;
   if (failure !== undefined) return `Node ${node} has failed: ${failure}`;
   if (partitions.total === 0 || (!hasQuorum && waitsFor !== undefined))
     return `Node ${node} is not ready: it waits for: ${waitsFor}.`;
   if (!hasQuorum) return `Node ${node} reaches no majority.`;
-  if (partitions.withoutMajority === 0) return undefined;
-  return `${[withoutMajorityReason(partitions), ...unwritableMembers(status)].join('. ')}.`;
+  if (partitions.withoutMajority > 0)
+    return `${[withoutMajorityReason(partitions), ...unwritableMembers(status)].join('. ')}.`;
+  // A node that catches up, or whose disk has failed, still forwards calls.
+  if (isReady || hasFailed || waitsFor !== undefined) return undefined;
+  return `Node ${node} is stopping, or does not reach the primary of every partition.`;
 }

@@ -2,6 +2,7 @@ import { EventEmitter } from 'node:events';
 import { EngramError, Random } from '@engram/kernel';
 import { expect, test } from 'vitest';
 import { failure, recordedLog, SteppedClock, tracked } from '../../../test/stand-ins.js';
+import { requestOf } from '../../node/store/store-caller.js';
 import { settingsOf } from '../options.js';
 import { encodeFrames, FrameDecoder } from '../protocol/frames.js';
 import { encodeJson } from '../protocol/messages.js';
@@ -9,7 +10,7 @@ import { Router } from './router.js';
 
 const key = Buffer.alloc(32).toString('base64');
 const nodes = ['a', 'b', 'c'].map((id) => ({ id, address: `${id}:7946` }));
-const usual = { hasPeers: true, clusterId: 'one', version: 1, format: 5, nodes, primaries: [2, 0] };
+const usual = { hasPeers: true, cluster: 'engram', clusterId: 'one', version: 1, format: 5, nodes, primaries: [2, 0] };
 const wrongKey = new EngramError('unauthenticated', 'it has another key');
 
 /** A client of nodes that answer only pings. `hosts` has the view of each, or its error. Other hosts refuse connections. */
@@ -87,6 +88,21 @@ test('nodes with the newest view take turns to forward, until the primary is con
   await clock.pass();
   expect([next(), router.nodes.join('')]).toEqual(['c', 'abc']);
   expect(new Set([1, 2, 3, 4].map(() => router.anyLink())).size).toBe(4);
+});
+
+test('a forwarder through which a call has failed is passed over, until the others have failed too', async () => {
+  const { clock, router, streams } = await clientOf({ a: {}, b: {} });
+  const turns = () => [1, 2].map(() => router.linkTo('c').view.node).toSorted();
+  const failsAt = async (node) => {
+    const call = tracked(
+      router.send('c', 0, { ...requestOf('get', 'key'), caller: 1, number: -1, lowestOpen: 0, beganAt: 0 }),
+    );
+    streams[node].send('error', { code: 'unavailable' });
+    await clock.pass();
+    return call.state;
+  };
+  expect([await failsAt('a'), turns()]).toEqual(['unavailable', ['b', 'b']]);
+  expect([await failsAt('b'), turns()]).toEqual(['unavailable', ['a', 'b']]);
 });
 
 test.each([

@@ -25,6 +25,8 @@ export class Router implements Primaries {
   #view: View | undefined;
   /** The links that have that view. */
   #forwarders: readonly Link[] = [];
+  /** Those of them through which no call has failed, or all if each has had a failure. */
+  #preferred: readonly Link[] = [];
   #forwarded = 0;
   #keepLinksAtMs = -Infinity;
   readonly #reconnect: Reconnect;
@@ -94,7 +96,16 @@ export class Router implements Primaries {
 
   send(primary: NodeId, partition: number, command: Command): Promise<Response> {
     if (!this.#isServed) throw this.#outage();
-    return this.linkTo(primary).request('store', encodeRequest(partition, command), isWrite(command), decodeResponse);
+    const link = this.linkTo(primary);
+    const response = link.request('store', encodeRequest(partition, command), isWrite(command), decodeResponse);
+    if (link.view?.node !== primary) response.catch(() => this.#avoid(link));
+    return response;
+  }
+
+  /** Turns alone do not help: a call and the probe before its retry would each meet the same one of two forwarders for ever. */
+  #avoid(link: Link): void {
+    const others = this.#preferred.filter((each) => each !== link);
+    this.#preferred = others.length > 0 ? others : this.#forwarders;
   }
 
   /** @param primary What `primaryOf` has just returned. */
@@ -103,7 +114,7 @@ export class Router implements Primaries {
     const direct = this.connections.links.get(primary);
     if (direct) return direct;
     // They take turns, because one of them may be cut off.
-    return this.#forwarders[this.#forwarded++ % this.#forwarders.length]!;
+    return this.#preferred[this.#forwarded++ % this.#preferred.length]!;
   }
 
   /** The node of the directory, or any node in turn, whatever its state. @throws EngramError if there is none */
@@ -215,6 +226,7 @@ export class Router implements Primaries {
     const links = this.#isServed ? all.filter(hasMajority) : all;
     const newest = Math.max(1, ...links.map(({ view }) => view!.version));
     this.#forwarders = links.filter(({ view }) => view!.version === newest);
+    this.#preferred = this.#forwarders;
     const view = (this.#view = this.#forwarders[0]?.view);
     if (this.#isServed) this.#reconnect.served();
     this.#keepLinksAtMs = -Infinity;

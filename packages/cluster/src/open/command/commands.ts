@@ -15,6 +15,8 @@ interface Invocation {
   readonly flags: Flags;
   readonly log: Log;
   readonly print: (line: string) => Promise<void>;
+  /** Aborts when nothing more can be printed, as after `| head`. Only a command that changes nothing may stop for it. */
+  readonly outputLost?: AbortSignal;
 }
 
 interface Command {
@@ -46,9 +48,12 @@ export const commands: Readonly<Record<string, Command>> = {
   },
   dump: {
     operands: [0, 1],
-    async run({ client, operands: [file = '-'], print }) {
+    async run({ client, operands: [file = '-'], print, outputLost }) {
       if (file !== '-') return print(`Wrote ${await dumpToFile(client, file)} keys to ${file}.`);
-      for await (const lines of dumpLines(client)) await print(lines.join('\n'));
+      for await (const lines of dumpLines(client)) {
+        await print(lines.join('\n'));
+        if (outputLost?.aborted) return;
+      }
     },
   },
   restore: {
@@ -89,9 +94,12 @@ async function status({ client, print }: Invocation): Promise<boolean> {
   return isServing;
 }
 
-async function list({ client, operands: [name, prefix], print }: Invocation): Promise<void> {
+async function list({ client, operands: [name, prefix], print, outputLost }: Invocation): Promise<void> {
   if (name !== undefined) {
-    for await (const [key] of client.store(name).scan(prefix)) await print(printable(key));
+    for await (const [key] of client.store(name).scan(prefix)) {
+      await print(printable(key));
+      if (outputLost?.aborted) return;
+    }
     return;
   }
   const counts = new Map<string, number>();

@@ -11,11 +11,11 @@ import { lockPrefix } from '../protocol/messages.js';
 import { commands } from './commands.js';
 import { dumpToFile, restore, rowsOf } from './dump.js';
 
-const clientOf = (call, lastVersion = 2e12) => ({
+const clientOf = (call) => ({
   timeOfDay: () => 1e9,
   storePorts: {
     partitions: 1,
-    caller: { call: (_partition, request) => (request.verb === 'time' ? { version: lastVersion } : call(request)) },
+    caller: { call: (_partition, request) => (request.verb === 'time' ? { version: 2e12 } : call(request)) },
   },
 });
 const holding = (...rows) =>
@@ -134,16 +134,6 @@ test.each([
     overwrites,
   );
   expect([counts, sent]).toMatchObject([{ restored: 0, expired: 0, present: 0, [count]: 1 }, expected]);
-});
-
-test('a restore writes nothing to a primary that does not raise its tokens', async () => {
-  const verbs: string[] = [];
-  const client = clientOf(({ verb }) => verbs.push(verb), 0);
-  await expect(restore(client, await fileOf(dumpOf({})), false)).rejects.toMatchObject({
-    code: 'precondition_failed',
-    hint: expect.stringContaining('upgrade to 0.8.0 first'),
-  });
-  expect(verbs).toEqual([]);
 });
 
 test.each(

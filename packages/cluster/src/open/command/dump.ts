@@ -24,7 +24,6 @@ import { versionAt } from '../../core/store/versions.js';
 import { RowScan } from '../../node/store/row-scan.js';
 import { requestOf } from '../../node/store/store-caller.js';
 import { packedBytesMax, unpackValue } from '../../node/store/store-values.js';
-import { olderNodesHint } from '../../node/membership/incompatible-release.js';
 import type { Client } from '../client/client.js';
 import { lockPrefix } from '../protocol/messages.js';
 
@@ -125,13 +124,7 @@ export async function restore(
   const { caller, partitions } = client.storePorts;
   const timeOfDay = await clockOf(client);
   const tokensAbove = Math.max(lastToken + skippedTokens, versionAt(timeOfDay()));
-  const lastVersions = await raiseVersions(client, tokensAbove);
-  if (lastVersions.some((version) => version < tokensAbove))
-    throw new EngramError(
-      'precondition_failed',
-      'Nothing was restored: a node runs a release before 0.8.0, and could grant lower fencing tokens than the dumped store.',
-      { hint: olderNodesHint },
-    );
+  await raiseVersions(client, tokensAbove);
   const counts = { restored: 0, expired: 0, present: 0 };
   async function write({ store, key, value, expiresAt }: DumpedRow): Promise<void> {
     const ttlMs = expiresAt === undefined ? never : expiresAt - timeOfDay();

@@ -1,4 +1,5 @@
 #!/usr/bin/env node
+import { ignoreErrorsOfStderr, processLogOutput, ResultOutput } from '@engram/kernel/internal/node';
 import { isNodeJs } from '../../node/runtime.js';
 import { runCommand } from './run-command.js';
 import { tuneV8ForNode } from './v8-settings.js';
@@ -10,9 +11,15 @@ if (isNodeJs() && Number.parseInt(process.versions.node, 10) < 26) {
   process.exit(1);
 }
 
-// A reader such as `head` has seen enough.
-process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-  if (error.code !== 'EPIPE') console.error(`engram-cluster: ${error.message}`);
-  process.exit(error.code === 'EPIPE' ? 0 : 1);
-});
-void runCommand(process.argv.slice(2), process, tuneV8ForNode).then((code) => (process.exitCode = code));
+ignoreErrorsOfStderr();
+void run();
+
+async function run(): Promise<void> {
+  const stdout = new ResultOutput(process.stdout);
+  const surroundings = { env: process.env, stdout, stderr: processLogOutput() };
+  process.exitCode = await runCommand(process.argv.slice(2), surroundings, tuneV8ForNode);
+  await stdout.flushed();
+  if (stdout.failure === undefined) return;
+  surroundings.stderr.write(`engram-cluster: standard output is incomplete: ${stdout.failure.message}\n`);
+  process.exitCode = 1;
+}

@@ -58,6 +58,7 @@ test('a node that stands by answers probes until it stops', async () => {
     ['/livez', undefined, '200 alive'],
     ['/readyz?verbose', ready, '200 ready'],
     ['/readyz', starting, '503 waits for: peers'],
+    ['/readyz', { ...ready, metrics: { ...metrics, isReady: false } }, '503 Node a reaches no majority.'],
     ['/readyz', undefined, '503 unavailable'],
     ['/metrics', ready, '200 1 0 2 3 4 5 6 7 8 9'],
     ['/', ready, '404'],

@@ -2,16 +2,18 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { OptionsError, type EngramError, type Log } from '@engram/kernel';
 import { parseAddress } from '@engram/kernel/internal/core';
-import { stopSignals, unlessAborted } from '@engram/kernel/internal/node';
+import { processLogOutput, stopSignals, unlessAborted } from '@engram/kernel/internal/node';
 import { sleep, systemClock } from '@engram/kernel/node';
 import type { Client } from '../client/client.js';
+import { problemOf } from '../client/health.js';
 import type { NodeStatus } from '../protocol/messages.js';
 
 /** A status visits every partition, so a node that runs is asked less often. */
 const checkEveryMs = { waiting: 1_000, running: 5_000 };
 
-const gauges: readonly (readonly [name: string, help: string, read: (status: NodeStatus) => number | boolean])[] = [
-  ['ready', 'Whether this node has joined and caught up.', ({ metrics }) => metrics.isReady],
+/** A name that ends in `_total` is that of a counter. */
+const series: readonly (readonly [name: string, help: string, read: (status: NodeStatus) => number | boolean])[] = [
+  ['ready', 'Whether this node has joined, has caught up, and serves calls.', ({ metrics }) => metrics.isReady],
   ['has_quorum', 'Whether a majority of the voters responds.', ({ metrics }) => metrics.hasQuorum],
   [
     'members_alive',
@@ -40,6 +42,11 @@ const gauges: readonly (readonly [name: string, help: string, read: (status: Nod
     'replication_lag_seconds',
     'The age of the oldest entry that a follower lacks.',
     ({ metrics }) => metrics.replication.lagSeconds,
+  ],
+  [
+    'log_lines_dropped_total',
+    'Log lines that were lost, because standard error was full, closed or not read.',
+    () => processLogOutput().dropped,
   ],
 ];
 
@@ -90,11 +97,18 @@ async function respond(path: string, client: Client): Promise<readonly [code: nu
   if (path !== '/readyz' && path !== '/metrics') return [404, 'This node serves /livez, /readyz and /metrics.'];
   const status = await client.ask({ method: 'status' });
   if (client.whyNoMember) return [503, client.whyNoMember];
-  if (path === '/readyz')
-    return status.metrics.isReady ? [200, 'ready'] : [503, status.failure ?? `waits for: ${status.waitsFor}`];
-  const lines = gauges.map(([short, help, read]) => {
+  if (path === '/readyz') return status.metrics.isReady ? [200, 'ready'] : [503, whyNotReady(status)];
+  const lines = series.map(([short, help, read]) => {
     const name = `engram_node_${short}`;
-    return `# HELP ${name} ${help}\n# TYPE ${name} gauge\n${name} ${Number(read(status))}`;
+    const type = name.endsWith('_total') ? 'counter' : 'gauge';
+    return `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${name} ${Number(read(status))}`;
   });
   return [200, lines.join('\n')];
+}
+
+function whyNotReady(status: NodeStatus): string {
+  const { failure, waitsFor } = status;
+  if (failure !== undefined) return failure;
+  if (waitsFor !== undefined) return `waits for: ${waitsFor}`;
+  return problemOf(status) ?? 'a write to its disk has failed';
 }

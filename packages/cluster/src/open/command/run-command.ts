@@ -1,8 +1,8 @@
-import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { EngramError, type Log } from '@engram/kernel';
+import { droppedLinesMessage, type LogOutput, type ResultOutput } from '@engram/kernel/internal/node';
 import { keepAlive } from '../machine-devices.js';
 import { openClient } from '../open-client.js';
 import { settingsOf, type OpenClusterOptions } from '../options.js';
@@ -49,8 +49,8 @@ export type Flags = ReturnType<typeof parse>['values'];
 
 interface Surroundings {
   readonly env: NodeJS.ProcessEnv;
-  readonly stdout: NodeJS.WritableStream;
-  readonly stderr: NodeJS.WritableStream;
+  readonly stdout: ResultOutput;
+  readonly stderr: LogOutput;
 }
 
 /** Runs `engram-cluster`. Resolves to its exit code, which is 2 after an error. */
@@ -87,10 +87,11 @@ export async function runCommand(
       name !== 'node',
     );
     const release = keepAlive();
-    const print = async (line: string): Promise<void> =>
-      void (stdout.write(`${line}\n`) || (await once(stdout, 'drain')));
+    const print = async (line: string): Promise<void> => {
+      if (!stdout.write(`${line}\n`)) await new Promise<void>((drained) => stdout.once('drain', drained));
+    };
     const isDone = await command
-      .run({ client, operands, flags, print, log })
+      .run({ client, operands, flags, print, log, outputLost: stdout.lost })
       .finally(() => client.close().finally(release));
     return isDone === false ? 1 : 0;
   } catch (error) {
@@ -121,11 +122,12 @@ export function optionsOf(flags: Flags, env: NodeJS.ProcessEnv): OpenClusterOpti
 }
 
 /** A node logs everything, as lines of JSON. */
-function logTo(stream: NodeJS.WritableStream, isNode: boolean): Log {
+function logTo(stream: LogOutput, isNode: boolean): Log {
   const at = (level: keyof Log) => (details: object, msg: string) => {
     if (isNode) stream.write(`${JSON.stringify({ time: new Date(), level, msg, ...details })}\n`);
     else if (level !== 'info') stream.write(`engram-cluster: ${msg}\n`);
   };
+  stream.onResumed = (dropped) => at('warn')({ dropped }, droppedLinesMessage);
   return { info: at('info'), warn: at('warn'), error: at('error') };
 }
 

@@ -12,6 +12,7 @@ import {
 } from '../../core/holding.js';
 import type { Host } from '../../node/host.js';
 import type { NodeParts } from '../../node/node-tuning.js';
+import { lacksDescriptors } from '../../node/replicas/room-watch.js';
 import type { ReplicatingNode } from '../../node/replicating-node.js';
 import { readText, writeDurably } from '../../node/storage/durable-file.js';
 import { hasOtherFounder } from '../../node/storage/formation-file.js';
@@ -108,6 +109,8 @@ function knownCluster({ id, driver }: ReplicatingNode): KnownCluster | undefined
 
 /** A node that would fail again in the same way, such as one that its cluster has excluded, stays to tell its processes why. */
 function failureOf({ driver, membership }: ReplicatingNode): NodeEnd | undefined {
+  // Another process of the directory may have descriptors left.
+  if (driver.lackOfRoom?.reason === lacksDescriptors) return { kind: 'failed', reason: `EMFILE: ${lacksDescriptors}` };
   const { logError } = driver;
   const needsRestart = logError !== undefined || driver.needsRestart || driver.hasLostVote || membership.needsRestart;
   if (!needsRestart || driver.isRemoved) return undefined;

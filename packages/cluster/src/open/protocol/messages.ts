@@ -19,7 +19,7 @@ export interface View {
   readonly node: NodeId;
   /** False for the node of a directory that was opened without `peers`. */
   readonly hasPeers: boolean;
-  /** The name of its cluster. A node of 0.8.0 does not tell it. */
+  /** The name of its cluster. A node before 0.9.0 does not tell it, and is refused for that. */
   readonly cluster?: string | undefined;
   readonly clusterId: string | undefined;
   /** The version of the map, or 0 while the node cannot route calls. */

@@ -59,12 +59,20 @@ test('among the nodes of two clusters, the name decides', async () => {
   for (const name of ['staging', 'production']) expect(await nameAt(await client(name, peers.slice(0, 2)))).toBe(name);
 });
 
-test('a node of 0.8.0, which tells no name, serves a client that has one', async () => {
+test('a client refuses a node before 0.9.0, which tells no name, until it is upgraded', async () => {
+  const { world, client, nameAt } = await clusters('production');
   const { view } = NodeService.prototype;
   const older = vi.spyOn(NodeService.prototype, 'view').mockImplementation(function () {
     return Buffer.from(JSON.stringify({ ...JSON.parse(view.call(this)), cluster: undefined }));
   });
   onTestFinished(() => older.mockRestore());
-  const { client, nameAt } = await clusters('production');
-  expect(await nameAt(await client('production'))).toBe('production');
+  const clients = [await client('production'), await client(undefined)];
+  for (const each of clients)
+    await expect(world.settle(each.store().get('name'), 5_000)).rejects.toMatchObject({
+      code: 'precondition_failed',
+      hint: expect.stringContaining('upgrade to 0.9.0 first'),
+    });
+  older.mockRestore();
+  await world.run(10_000);
+  for (const each of clients) expect(await nameAt(each)).toBe('production');
 });

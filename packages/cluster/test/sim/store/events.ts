@@ -6,11 +6,13 @@ import { letDiskAil, letTwoDisksCrawl, stallMoves } from './ailing-disk.js';
 import { damageFileInOutage, damageLastBatch, loseCheckpointUnnoticed, loseEndOfLog } from './damaged-file.js';
 import type { Deployment } from './deployment.js';
 import { deposePrimaries, failOver } from './failovers.js';
+import { endureCondition } from './lasting-conditions.js';
 import { loseMajorityAndPrimary } from './lost-majority.js';
 import { grow, recover, remove, replaceDisks, scaleDown } from './member-changes.js';
 import { upgrade } from './operator.js';
 import { beginFaults, pauseLockHolder, rideOutOutage, sleepLong } from './outages.js';
 import type { Operation, TrialEvent } from './plan.js';
+import { replaceAll } from './replacement.js';
 import {
   commandInSplit,
   foundSecondCluster,
@@ -66,6 +68,12 @@ export async function play(trial: Trial, event: TrialEvent, installed: NodeTunin
       return stallMoves(library, random);
     case 'two slow disks':
       return letTwoDisksCrawl(cluster);
+    case 'lasting condition':
+      trial.slowdown = 16;
+      return endureCondition(trial, event);
+    case 'replacement':
+      trial.slowdown = 16;
+      return replaceAll(trial, event);
     case 'upgrade':
       return upgrade(library, installed);
     default:

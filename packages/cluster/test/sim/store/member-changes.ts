@@ -135,7 +135,7 @@ export async function scaleDown(trial: Trial<Deployment>, apartMs: number): Prom
 const twoOf = ({ cluster, random }: Trial<Deployment>): Instance[] =>
   random.shuffle(cluster.nodes.slice(1)).slice(0, 2);
 
-async function retire(cluster: Deployment, leaving: readonly Instance[], apartMs: number): Promise<void> {
+export async function retire(cluster: Deployment, leaving: readonly Instance[], apartMs: number): Promise<void> {
   for (const [at, machine] of leaving.entries()) {
     await cluster.run(at * apartMs);
     machine.stop();
@@ -149,7 +149,7 @@ async function retire(cluster: Deployment, leaving: readonly Instance[], apartMs
 }
 
 /** Each process gets the new list at its next start. */
-function list(cluster: Deployment, addresses: readonly string[]): void {
+export function list(cluster: Deployment, addresses: readonly string[]): void {
   cluster.listed = addresses;
   for (const process of [...cluster.nodes, ...cluster.clients])
     if (!process.role.reachesOnly) process.configure({ peers: cluster.peers });

@@ -1,7 +1,9 @@
 /** What happens in one run of the store's trial, as data. A seed draws it, and a test may write it down. */
 import { Random } from '@engram/kernel';
+import { networkConditionKinds } from '@engram/kernel/internal/lasting-conditions';
 
 export const ailments = ['hangs', 'crawls', 'fails', 'stalls moves'] as const;
+export const conditions = [...networkConditionKinds, 'no descriptors', 'slow disk', 'full disk'] as const;
 export const moments = ['before a response', 'after a write', 'before a read', 'during a write'] as const;
 
 /** What befalls the machines. */
@@ -26,7 +28,30 @@ export type Operation =
   | { readonly kind: 'job without peers' | 'new disk without peers' | 'start without a directory' }
   | { readonly kind: 'clients with a directory' | 'removed directory' | 'commands in a split' | 'rollout' };
 
-export type TrialEvent = Fault | Operation | { readonly kind: 'upgrade' };
+/** What befalls one node, and lasts until the rules of `ServiceWatch` are checked. */
+export interface LastingCondition {
+  readonly kind: 'lasting condition';
+  readonly condition: (typeof conditions)[number];
+  readonly hits: 'a primary' | 'any node';
+  /** Limits a condition of incoming traffic to one port. */
+  readonly port?: number | undefined;
+  /** Which process starts again under the condition. */
+  readonly restarts: 'none' | 'the node' | 'another';
+  /** Whether a member has joined a moment before. */
+  readonly hasNewMember: boolean;
+}
+
+/** A deploy that replaces all nodes at once. */
+export interface Replacement {
+  readonly kind: 'replacement';
+  /** How long the old nodes run before it, which decides whether they are on probation. */
+  readonly afterMs: number;
+  /** For `startClusterNode`: how the old nodes leave, and the time from one SIGTERM to the next. */
+  readonly permanent: boolean;
+  readonly apartMs: number;
+}
+
+export type TrialEvent = Fault | Operation | LastingCondition | Replacement | { readonly kind: 'upgrade' };
 
 /** Calls that are checked once, before the events. */
 export type Prelude = 'counter burst' | 'key burst' | 'greedy name' | 'schedule in a full store';
@@ -51,6 +76,8 @@ export interface Plan {
   /** Keys that are written once, before the events. */
   readonly ballast: number;
   readonly hasFullCache: boolean;
+  /** Whether the first node has a far lower bound for the store than the others. */
+  readonly hasUnevenLimits: boolean;
   readonly hasOtherCalls: boolean;
   readonly hasBrokenSenders: boolean;
   /** Which commands go to the nodes' drivers during the events. */
@@ -77,6 +104,7 @@ export const plainPlan: Plan = {
   hasSmallLog: false,
   ballast: 20,
   hasFullCache: false,
+  hasUnevenLimits: false,
   hasOtherCalls: false,
   hasBrokenSenders: false,
   commands: 'none',
@@ -125,6 +153,48 @@ export function drawPlan(seed: number, only?: Plan['api']): Plan {
     hasBrokenSenders: plan.hasBrokenSenders && plan.nodes > 1,
     preludes: (hasFullCache ? ofFullStore : bursts).filter(() => random.chance(0.12)),
   };
+}
+
+/** A plan with a lasting condition, or with deploys that replace all nodes. */
+export function drawLastingPlan(seed: number): Plan {
+  const random = Random.fromSeed(seed).fork('lasting plan');
+  const isOpen = random.chance(0.5);
+  return {
+    ...plainPlan,
+    seed,
+    api: isOpen ? 'openCluster' : 'startClusterNode',
+    nodes: random.pick([3, 3, 3, 3, 3, 3, 3, 3, 4, 5]),
+    clients: isOpen ? random.pick([1, 1, 2]) : 0,
+    partitions: random.pick([1, 2, 2, 3]),
+    ballast: 5,
+    hasSmallLog: random.chance(0.6),
+    hasUnevenLimits: random.chance(0.25),
+    stateMachine: isOpen ? 'never' : random.pick(['always', 'never'] as const),
+    ...(random.chance(isOpen ? 0.08 : 0.35) ? replacementStory(random, isOpen) : { events: [anyCondition(random)] }),
+  };
+}
+
+function anyCondition(random: Random): LastingCondition {
+  return {
+    kind: 'lasting condition',
+    condition: random.pick(conditions),
+    hits: random.pick(['a primary', 'a primary', 'any node'] as const),
+    port: random.pick([undefined, undefined, 7946, 50051]),
+    restarts: random.pick(['none', 'none', 'the node', 'another'] as const),
+    hasNewMember: random.chance(0.25),
+  };
+}
+
+function replacementStory(random: Random, isOpen: boolean): Story {
+  const replacement = (): Replacement => ({
+    kind: 'replacement',
+    afterMs: random.pick([0, 0, 30_000, 65_000]),
+    permanent: random.chance(0.2),
+    apartMs: random.pick([0, 0, 300, 3_000]),
+  });
+  if (isOpen) return { events: [{ ...replacement(), afterMs: 0 }], nodes: 3, clients: 1, peers: 'source' };
+  const events = Array.from({ length: random.pick([1, 1, 2]) }, replacement);
+  return { events, nodes: random.pick([1, 2, 3, 3, 3, 4, 5]) };
 }
 
 /** The settings that differ from `plainPlan`. */

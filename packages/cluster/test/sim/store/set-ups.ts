@@ -55,6 +55,7 @@ export function openSetUp(plan: Plan, transcript: number): SetUp {
     tuning: cluster.tuning,
     async start() {
       await deploy(trial);
+      if (plan.hasUnevenLimits) cluster.nodes[0]!.configure({ storeBytesMax });
       await trial.awaitReady();
       const needsShortLeases = trial.has('deposed primaries') || trial.has('failover');
       if (needsShortLeases || trial.random.chance(trial.has('random faults') ? 0.7 : 0.3))
@@ -99,6 +100,8 @@ export function librarySetUp(plan: Plan, transcript: number): SetUp {
   const engine = plan.isExternal ? new SimulatedEngine(cluster.world) : undefined;
   const trial = new Trial(plan, cluster);
   const calls = new StoreCalls(trial);
+  trial.onAdded = (machine) => void calls.serve(machine);
+  if (plan.hasUnevenLimits) cluster.program.optionsOf = ({ id }) => (id === 'n1' ? { storeBytesMax } : {});
   return {
     trial,
     calls,
@@ -116,7 +119,7 @@ export function librarySetUp(plan: Plan, transcript: number): SetUp {
       for (const machine of cluster.nodes) void calls.serve(machine);
     },
     async check() {
-      const areWhole = (): boolean => !cluster.nodes.some((each) => lacksEntries(each, partitions));
+      const areWhole = (): boolean => !trial.nodes.some((each) => lacksEntries(each, partitions));
       if (hasEntries && !(await cluster.run(10_000, areWhole))) trial.violate('lost: entries of the state machine');
     },
   };

@@ -3,7 +3,7 @@ import { nightly } from '../../../../../tools/testing/test-tier.js';
 import { Cluster } from '../../../src/testing/simulate-cluster.js';
 import { scheduleInFullStore } from './full-cache.js';
 import { formatsUpTo } from './operator.js';
-import { drawPlan, plainPlan, type moments, type Plan } from './plan.js';
+import { drawLastingPlan, drawPlan, plainPlan, type moments, type Plan } from './plan.js';
 import { admitForks, evictAnything, ignoreLeases, refuseLocks, releaseAtOnce, storeBugs } from './planted-bugs.js';
 import { runStoreTrial } from './store-trial.js';
 
@@ -16,6 +16,13 @@ test.each([1, 2, 3, 4, ...nightly(5, 6, 7, 8, 9, 10, 49_126)])(
   'the guarantees hold through the plan of seed %i',
   async (seed) => {
     expect(await problemsOf(drawPlan(seed))).toBe('');
+  },
+);
+
+test.each([2, 8, 25, 44, ...nightly(3, 5, 7, 16, 19, 20, 30)])(
+  'calls succeed and the status is true while the condition of seed %i lasts',
+  async (seed) => {
+    expect(await problemsOf(drawLastingPlan(seed))).toBe('');
   },
 );
 

@@ -16,7 +16,7 @@ import { slowDownLinks } from './slow-links.js';
 import type { Trial } from './trial.js';
 import type { StoreMachine } from './world.js';
 
-type Report = Pick<SweptRun, 'hash' | 'violations' | 'voidBecause' | 'facts' | 'lines'>;
+type Report = Pick<SweptRun, 'hash' | 'violations' | 'voidBecause' | 'facts' | 'lines'> & Pick<Trial, 'longestMs'>;
 
 export async function runStoreTrial(plan: Plan, transcript = 0): Promise<Report> {
   const setUp = (plan.api === 'openCluster' ? openSetUp : librarySetUp)(plan, transcript);
@@ -49,7 +49,7 @@ export async function runStoreTrial(plan: Plan, transcript = 0): Promise<Report>
     [trial.phase, step] = ['over', 'the last calls'];
     // A node of `startClusterNode` takes no locks while it distrusts its disk.
     if (plan.api === 'startClusterNode')
-      await cluster.run(120_000, () => cluster.nodes.every(({ node }) => node?.driver.core?.disk.state === 'ok'), 500);
+      await cluster.run(120_000, () => trial.nodes.every(({ node }) => node?.driver.core?.disk.state === 'ok'), 500);
     await cluster.settle(
       Promise.all(trial.processes.map((each) => each.within((handle) => makeEveryCall(handle, `${each.id}.`)))),
     );
@@ -65,6 +65,7 @@ export async function runStoreTrial(plan: Plan, transcript = 0): Promise<Report>
     violations,
     voidBecause: reasonsForVoid(trial),
     facts: factsOf(trial),
+    longestMs: trial.longestMs,
     lines,
   };
 }

@@ -23,6 +23,12 @@ export class Trial<World extends StoreWorld = StoreWorld> {
   readonly nemesis: Nemesis;
   readonly violations: string[] = [];
   readonly facts: Record<string, number> = {};
+  /** By what was timed, the longest time in milliseconds. */
+  readonly longestMs: Record<string, number> = {};
+  /** The machines of `startClusterNode` that a deploy has taken away. */
+  readonly retired = new Set<StoreMachine>();
+  /** Starts the workloads on a new machine of `startClusterNode`. */
+  onAdded: (machine: StoreMachine) => void = () => undefined;
   /** Workloads make calls only while it is `open`. */
   phase: 'silent' | 'open' | 'over' = 'silent';
   /** Multiplies the pauses between calls, so that a long event stays cheap. */
@@ -45,10 +51,14 @@ export class Trial<World extends StoreWorld = StoreWorld> {
     );
   }
 
+  get nodes(): World['nodes'] {
+    return this.cluster.nodes.filter((machine) => !this.retired.has(machine));
+  }
+
   /** The nodes, and then the clients. */
   get processes(): World['nodes'] {
     const { cluster } = this;
-    return cluster instanceof Deployment ? [...cluster.nodes, ...cluster.clients] : cluster.nodes;
+    return cluster instanceof Deployment ? [...cluster.nodes, ...cluster.clients] : this.nodes;
   }
 
   has(kind: Plan['events'][number]['kind']): boolean {
@@ -61,6 +71,10 @@ export class Trial<World extends StoreWorld = StoreWorld> {
 
   count(fact: string, times = 1): void {
     this.facts[fact] = (this.facts[fact] ?? 0) + times;
+  }
+
+  noteTime(what: string, ms: number): void {
+    this.longestMs[what] = Math.max(ms, this.longestMs[what] ?? 0);
   }
 
   giveUpWrites(): void {

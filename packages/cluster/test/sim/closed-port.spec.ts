@@ -1,0 +1,51 @@
+/** Nodes that run and open connections, but take none. */
+import { rulesOf, setFirewall } from '@engram/kernel/internal/lasting-conditions';
+import { expect, test } from 'vitest';
+import { formed } from './payload-cluster.js';
+
+const keys = Array.from({ length: 12 }, (_, number) => `key ${number}`);
+const primariesOf = ({ nodes }) =>
+  nodes
+    .at(-1)
+    .node.driver.map()
+    .table.map(({ primary }) => primary);
+const appendAll = (node) => Promise.allSettled(keys.map((key) => node.append(key, Buffer.from(key))));
+const failuresIn = (results) => results.filter(({ status }) => status === 'rejected');
+
+test('the partitions and the lock of a node that nobody can call go to the others within 15 seconds', async () => {
+  const { cluster, on } = await formed();
+  const [deaf, next] = cluster.nodes;
+  const leaders = [];
+  const lead = (machine) => machine.lead('job', () => new Promise(() => leaders.push(machine.id))).catch(() => {});
+  void lead(deaf);
+  await cluster.run(1_000);
+  void lead(next);
+  await cluster.run(1_000);
+  expect(primariesOf(cluster)).toContain(deaf.id);
+
+  setFirewall(cluster.world, rulesOf({ kind: 'deaf-tcp', node: deaf.id, port: 50051 }));
+  await cluster.run(15_000);
+  expect(primariesOf(cluster)).not.toContain(deaf.id);
+  expect(leaders).toEqual([deaf.id, next.id]);
+  expect(failuresIn(await on(1, appendAll))).toEqual([]);
+});
+
+test('a primary that has only its old connections is replaced once a request cannot be forwarded to it', async () => {
+  const { cluster, on } = await formed();
+  await cluster.run(2_000);
+  setFirewall(cluster.world, rulesOf({ kind: 'no-accept', node: 'n1' }));
+  void cluster.nodes[1].within(appendAll);
+  await cluster.run(15_000);
+  expect(primariesOf(cluster)).not.toContain('n1');
+  for (const through of [0, 1, 2]) expect(failuresIn(await on(through, appendAll))).toEqual([]);
+});
+
+test('no primary is replaced if no node takes connections', async () => {
+  const { cluster } = await formed();
+  await cluster.run(2_000);
+  const { version } = cluster.nodes[0].node.driver.map();
+  setFirewall(cluster.world, [{ from: '*', to: '*', stops: ['connect'] }]);
+  for (const machine of cluster.nodes) void machine.within(appendAll);
+  await cluster.run(20_000);
+  expect(cluster.nodes[0].node.driver.map().version).toBe(version);
+});
