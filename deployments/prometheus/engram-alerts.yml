@@ -50,6 +50,19 @@ groups:
           summary: "{{ $labels.instance }} has no quorum and rejects writes"
           runbook: docs/operations/no-quorum.md
 
+      # A node without a majority has an alert of its own.
+      - alert: EngramCallsNotServed
+        expr: |
+          max by (instance) (
+            engram_unserved_partitions{outcome=~"refused|waiting"} > 0 or engram_unserved_spaces{outcome=~"refused|waiting"} > 0
+          )
+          unless on (instance) engram_cluster_quorum == 0
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: "calls through {{ $labels.instance }} fail in some or all spaces; engram status names the node and the cause"
+          runbook: docs/operations/what-works.md
+
       # While writes are refused because of it, EngramNoQuorum calls somebody.
       - alert: EngramCoordinatorFails
         expr: engram_cluster_coordinator_failing == 1

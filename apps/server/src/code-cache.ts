@@ -8,6 +8,7 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  statfsSync,
   statSync,
   writeFileSync,
   type Stats,
@@ -24,6 +25,8 @@ export interface CachedScript {
 
 /** Every build, version of Node.js and variant has a file of some megabytes. */
 const filesMax = 24;
+/** On a full disk, a node releases a few megabytes for forgets. The cache must not take them. */
+const freeBytesMin = 32 * 2 ** 20;
 
 /**
  * Compiles an ASCII file, with the code in `directory` if that is usable.
@@ -74,6 +77,8 @@ function write(directory: string, entry: string, script: Script): string | undef
   try {
     mkdirSync(directory, { recursive: true, mode: 0o700 });
     if (!isOwn(statSync(directory))) return 'another user can write to it';
+    const { bavail, bsize } = statfsSync(directory);
+    if (bavail * bsize < freeBytesMin) return 'its disk is almost full';
     const newestFirst = readdirSync(directory)
       .map((name) => join(directory, name))
       .map((path) => ({ path, written: statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0 }))

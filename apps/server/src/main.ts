@@ -1,20 +1,15 @@
 /** Entry point of the `engram` command: connects the command line to the process. */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Log } from '@engram/kernel';
-import { isBrokenPipe, stopSignals } from '@engram/kernel/internal/node';
+import { ignoreErrorsOfStderr, ResultOutput, stopBlocking, stopSignals } from '@engram/kernel/internal/node';
 import { fileURLToPath } from 'node:url';
 import { exitCodes, Interrupted, runCli, type Cli } from '@engram/cli/commands';
 import { boundYoungGeneration, keepHeapSteady, lowerPriorityOfV8Threads } from '@engram/cli/v8';
 
 export { withDefaultFlags } from '@engram/cli/v8';
 
-// A reader that closes the pipe early, such as `head`, is not an error.
-for (const stream of [process.stdout, process.stderr]) {
-  stream.on('error', (error: NodeJS.ErrnoException) => {
-    if (isBrokenPipe(error)) process.exit(0);
-    throw error;
-  });
-}
+ignoreErrorsOfStderr();
+const stdout = new ResultOutput(process.stdout);
 
 const logOfNode = Promise.withResolvers<Log>();
 
@@ -47,7 +42,7 @@ function workingDirectory(): string | undefined {
 const interruption = new AbortController();
 const cli: Cli = {
   stdin: process.stdin,
-  stdout: process.stdout,
+  stdout,
   stderr: process.stderr,
   env: process.env,
   directory: workingDirectory(),
@@ -64,6 +59,8 @@ const cli: Cli = {
 };
 
 const argv = process.argv.slice(2);
+// A node must not wait for a terminal that is paused, with its banner or a warning of Node.js.
+if (argv[0] === 'start') [process.stdout, process.stderr].forEach(stopBlocking);
 // `engram start` handles signals itself. Every other command aborts on the first SIGINT and exits at once on the
 // second.
 if (argv[0] !== 'start') {
@@ -83,7 +80,7 @@ async function run(): Promise<void> {
   // A stopped node has closed everything. A handle that was left open, or a node that is still starting, must not keep the
   // process alive.
   if (argv[0] === 'start' || argv[0] === 'mcp' || argv[0] === 'remind') {
-    // Outside Linux, output to a pipe or a terminal may still be queued.
+    // Output to a pipe or a terminal may still be queued.
     const queued = [process.stdout, process.stderr].filter((stream) => stream.writableLength > 0);
     await Promise.race([
       Promise.all(queued.map((stream) => new Promise((done) => stream.write('', done)))),
@@ -91,4 +88,8 @@ async function run(): Promise<void> {
     ]);
     process.exit();
   }
+  await stdout.flushed();
+  if (stdout.failure === undefined) return;
+  process.stderr.write(`error: standard output is incomplete: ${stdout.failure.message}\n`);
+  process.exitCode = exitCodes.failed;
 }

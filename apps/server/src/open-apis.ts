@@ -2,13 +2,13 @@
 import { forNodes, type Access, withOneOwner } from '@engram/api/access';
 import { connectionLimit } from '@engram/api/connection-limit';
 import { startGrpcServer, type GrpcServer } from '@engram/api/grpc';
-import { readinessOf } from '@engram/api/health';
-import { Admission, createHttpServer, NodeReports, unplaced, type HttpLimits, type HttpServer } from '@engram/api/http';
+import { Admission, createHttpServer, NodeReports, type HttpLimits, type HttpServer } from '@engram/api/http';
 import type { ServerMetrics } from '@engram/api/metrics';
 import type { Models } from '@engram/api/models';
 import type { NodeCertificates } from '@engram/api/tls';
 import type { Tracing } from '@engram/api/tracing';
 import { printableConfig, type Config, type LoadedConfig } from '@engram/cli/config';
+import { unplaced } from '@engram/cluster/internal/node';
 import type { OpenedNode } from '@engram/engine/internal/open-node';
 import { admitted, operationsAlone, RequestQueues, type OperationsFor } from '@engram/engine/internal/node';
 import { formatAddress, isLoopback, parseAddress } from '@engram/kernel/internal/core';
@@ -47,7 +47,7 @@ export interface Apis {
 export async function openApis(loaded: LoadedConfig, parts: ApiParts, stack: CloseStack): Promise<Apis> {
   const { config } = loaded;
   const { node, access, admitClient, models, backup, certificates, metrics, tracing, log } = parts;
-  const { engine, membership, replicated, routed } = node;
+  const { engine, membership, replicated, routed, accountant } = node;
 
   // A request passes the keys, its queue, the models and tracing, and then reaches the router or the engine.
   const ofNode: OperationsFor = routed
@@ -72,6 +72,7 @@ export async function openApis(loaded: LoadedConfig, parts: ApiParts, stack: Clo
     queues,
     access,
     membership,
+    accountant,
     limits: httpLimits(config, connections),
     allowedHosts: ownHosts(config),
     tls: certificates.clients,
@@ -101,8 +102,8 @@ export async function openApis(loaded: LoadedConfig, parts: ApiParts, stack: Clo
     bind: formatAddress(config.server.grpc_bind),
     peerHost: loaded.peerHost,
     authorize: access ? (path, authorization) => access.authorizeCall(path, authorization) : admitClient,
-    isReady: () => !parts.isStopping() && readinessOf(engine.ready(), membership, replicated ?? unplaced).ready,
-    cluster: { membership, placement: replicated ?? unplaced, operator: replicated, access },
+    isReady: () => accountant.readiness({ isStopping: parts.isStopping() }).ready,
+    cluster: { membership, placement: replicated ?? unplaced, accountant, operator: replicated, access },
     forwardedFor: forNodes(admitted(traced, { queues, turn: turnForShortWork, areForwarded: true }), access),
     limits: {
       maxMessageBytes: config.network.max_message_size,

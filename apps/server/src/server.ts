@@ -13,7 +13,7 @@ import { namedRequestFormat, SpacePartitions } from '@engram/engine/internal/nod
 import { closeInTime, leaveCluster, machineRam, openNode, type OpenedNode } from '@engram/engine/internal/open-node';
 import { nowMs, type SpaceId } from '@engram/kernel';
 import { formatAddress } from '@engram/kernel/internal/core';
-import { diskSpace, CloseStack } from '@engram/kernel/internal/node';
+import { diskSpace, CloseStack, processLogOutput } from '@engram/kernel/internal/node';
 import { sleep, systemClock } from '@engram/kernel/node';
 import type { Logger } from 'pino';
 import { openClusterKeys } from './keys-file.js';
@@ -117,6 +117,7 @@ export function startServer(
       disk: () => diskSpace(dataDirectory),
       ram: () => node.ram?.status(),
       backups: () => backup.counters(),
+      droppedLogLines: () => processLogOutput().dropped,
       spans: () => tracing?.counts,
       models: models.status,
       purgeOwedSeconds: () => engine.purge.owedSeconds,

@@ -12,11 +12,11 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { FakePlacement, mapOf } from '@engram/api/test/fake-placement';
 import { createCertificates } from '@engram/cli/certs';
 import { resolveConfig } from '@engram/cli/config';
-import { clusterSummaryOf, nodeHealthOf } from '@engram/api/health';
+import { clusterStatusIn, healthIn } from '@engram/api/test/fake-account';
 import { openClusterKeys } from '../src/keys-file.js';
 import { membershipSettings } from '../src/node-options.js';
 import {
-  healthOfCluster,
+  countsOfCluster,
   NodeMembership,
   peersOf,
   ReportedMembership,
@@ -137,7 +137,7 @@ describe('two nodes, one the seed of the other,', () => {
     await expect.poll(() => two.node(parseNodeId('one'))?.services).toEqual(services);
     expect(states(two)).toEqual(['two alive self', 'one alive']);
     expect(peersOf(two)).toEqual({ alive: 1, suspect: 0, dead: 0, left: 0 });
-    expect(healthOfCluster(two)).toMatchObject({ status: 'healthy', totalNodes: 2 });
+    expect(countsOfCluster(two)).toMatchObject({ totalNodes: 2 });
     expect(two.metrics()?.members.alive).toBe(1);
   });
 
@@ -153,7 +153,7 @@ describe('two nodes, one the seed of the other,', () => {
     expect(missed?.map(({ event: { type, node } }) => `${type} ${node.id}`)).toEqual(
       expect.arrayContaining(['joined two', 'left two']),
     );
-    expect(healthOfCluster(one)).toMatchObject({ status: 'degraded', aliveNodes: 1, deadNodes: 1 });
+    expect(countsOfCluster(one)).toMatchObject({ aliveNodes: 1, deadNodes: 1 });
   });
 
   test('do not meet if their clusters have different names, and log the foreign packets', async () => {
@@ -339,8 +339,7 @@ describe('a node of the roster that stays down', () => {
     aheadMs = startupGraceMs;
     expect(states(one)).toEqual(['one alive self', 'three dead', 'two alive']);
     expect(one.node(parseNodeId('three'))).toMatchObject({ state: 'dead', epoch: 0, incarnation: 0 });
-    expect(healthOfCluster(one)).toEqual({
-      status: 'degraded',
+    expect(countsOfCluster(one)).toEqual({
       totalNodes: 3,
       aliveNodes: 2,
       suspectNodes: 0,
@@ -349,7 +348,7 @@ describe('a node of the roster that stays down', () => {
     expect(peersOf(one)).toEqual({ alive: 1, suspect: 0, dead: 1, left: 0 });
     const three = await member('three', { seed: one });
     await three.join(services);
-    await expect.poll(() => healthOfCluster(one)).toMatchObject({ status: 'healthy', totalNodes: 3, aliveNodes: 3 });
+    await expect.poll(() => countsOfCluster(one)).toMatchObject({ totalNodes: 3, aliveNodes: 3 });
   });
 
   test('is not counted after its removal, whether alive or not', async () => {
@@ -358,10 +357,10 @@ describe('a node of the roster that stays down', () => {
     const two = await member('two', { seed: one });
     await two.join(services);
     await expect.poll(() => states(one)).toEqual(['one alive self', 'two alive']);
-    expect(healthOfCluster(one)).toMatchObject({ status: 'healthy', totalNodes: 1, aliveNodes: 1, deadNodes: 0 });
+    expect(countsOfCluster(one)).toMatchObject({ totalNodes: 1, aliveNodes: 1, deadNodes: 0 });
     await two.leave(5_000);
     await expect.poll(() => states(one)).toEqual(['one alive self', 'two left']);
-    expect(healthOfCluster(one)).toMatchObject({ totalNodes: 1, deadNodes: 0 });
+    expect(countsOfCluster(one)).toMatchObject({ totalNodes: 1, deadNodes: 0 });
     expect(peersOf(one)).toEqual({ alive: 0, suspect: 0, dead: 0, left: 0 });
   });
 });
@@ -533,7 +532,7 @@ describe('a start that fails', () => {
   });
 });
 
-test('nodes before 0.8.0 are named in the log and in health until they leave', async () => {
+test('nodes before 0.9.0 are named in the log and in health until they leave', async () => {
   const today = await member('today');
   await today.join(services);
   const released = async (id: string, version: string) => {
@@ -541,19 +540,19 @@ test('nodes before 0.8.0 are named in the log and in health until they leave', a
     await node.join({ ...services, version });
     return node;
   };
-  await released('compatible', '0.8.0');
-  const old = [await released('first', '0.1.0'), await released('last', '0.7.0')];
+  await released('compatible', '0.9.0');
+  const old = [await released('first', '0.1.0'), await released('last', '0.8.0')];
   const placement = new FakePlacement();
-  const named = (texts: readonly string[]) => texts.filter((text) => text.includes('before 0.8.0'));
-  const reasons = () => named(nodeHealthOf({ status: 'healthy', reasons: [] }, today, placement).reasons);
+  const named = (texts: readonly string[]) => texts.filter((text) => text.includes('before 0.9.0'));
+  const reasons = async () => named((await healthIn(today, placement)).reasons);
 
-  await expect.poll(reasons).toEqual([expect.stringMatching(/^first runs 0.1.0, last runs 0.7.0, .*stop all nodes/)]);
+  await expect.poll(reasons).toEqual([expect.stringMatching(/^first runs 0.1.0, last runs 0.8.0, .*stop all nodes/)]);
   expect(
     named(today.warned)
       .map((line) => line.split(' ')[0])
       .sort(),
   ).toEqual(['first', 'last']);
-  expect(clusterSummaryOf(today, placement).status).not.toBe('healthy');
+  expect(await clusterStatusIn(today, placement)).not.toBe('healthy');
 
   for (const node of old) await node.leave(5_000);
   await expect.poll(reasons).toEqual([]);

@@ -1,10 +1,9 @@
 /** A run of netsim whose nodes have the configuration, the gRPC server and the readiness of the server. */
 import { startGrpcServer } from '@engram/api/grpc';
-import { readinessOf } from '@engram/api/health';
 import { resolveConfig } from '@engram/cli/config';
 import type { Accept, Listen } from '@engram/cluster/internal/node';
 import { patched } from '@engram/cluster/internal/simulation';
-import { openNode, type NodeHost, type OpenedNode } from '@engram/engine/internal/open-node';
+import { openNode, type NodeHost } from '@engram/engine/internal/open-node';
 import type { Log } from '@engram/kernel';
 import type { Server } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
@@ -71,16 +70,10 @@ function serverOfPeers(listen: Listen, acceptPeer: Accept): Server {
   return server as Server;
 }
 
-function saysReady(this: { readonly node?: OpenedNode }): boolean {
-  const { node } = this;
-  return node !== undefined && readinessOf(node.engine.ready(), node.membership, node.replicated!).ready;
-}
-
 test('simulated servers keep what a quorum acknowledged while they stop, die and are cut off', async () => {
   const { EngramProcess } = await netsim('memories/engram-process');
   const { anyPlanOf, anyScenarioNamed, reportOf } = await netsim('any-run');
   onTestFinished(patched(EngramProcess.prototype, 'serve', () => serve));
-  onTestFinished(patched(EngramProcess.prototype, 'saysReady', () => saysReady));
   const faults = ['stop', 'kill', 'partition'];
   const missing = new Set(faults);
   // A seed need not pick every kind of fault.

@@ -42,6 +42,24 @@ tests:
         eval_time: 20m
         exp_samples: []
 
+  - name: calls fail in one space, or in a partition that has no space yet
+    interval: 1m
+    input_series:
+      - { series: 'engram_unserved_spaces{instance="a", call="writes", outcome="refused"}', values: "0x4 1x9 0x30" }
+      - { series: 'engram_unserved_partitions{instance="a", call="writes", outcome="refused"}', values: "0x44" }
+      - { series: 'engram_unserved_partitions{instance="b", call="gets", outcome="waiting"}', values: "0x4 3x9 0x30" }
+      - { series: 'engram_unserved_spaces{instance="c", call="writes", outcome="provisional"}', values: "1x44" }
+      - { series: 'engram_unserved_spaces{instance="d", call="writes", outcome="refused"}', values: "1x44" }
+      - { series: 'engram_cluster_quorum{instance="d"}', values: "0x44" }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="EngramCallsNotServed"}', value: 2 }
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: []
+
   - name: etcd is full
     interval: 1m
     input_series:

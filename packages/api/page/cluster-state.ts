@@ -4,7 +4,6 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Wire } from '../src/http/types.js';
 import { errorOf } from './errors.js';
 import { ask, memory } from './node.js';
-import { outlookOf, type Outlook } from './outlook.js';
 
 /** A node as another one sees it. */
 export interface ClusterNode {
@@ -14,6 +13,9 @@ export interface ClusterNode {
   readonly isSelf: boolean;
   /** Whether an operator moves its work away. */
   readonly isLeaving: boolean;
+  readonly isInMinorityMode: boolean;
+  /** Why it cannot act as a primary or as a replica. */
+  readonly fault: string | undefined;
   readonly version: string | undefined;
   /** How many partitions it leads, and has. */
   readonly leads: number;
@@ -25,11 +27,12 @@ export interface ClusterNode {
 export interface Cluster {
   readonly name: string | undefined;
   readonly runsAlone: boolean;
-  /** Why the node belongs to no cluster yet. */
-  readonly waitsFor: string | undefined;
+  readonly isForming: boolean;
   readonly hasMajority: boolean;
-  /** Absent for a node that belongs to no cluster. */
-  readonly outlook: Outlook | undefined;
+  /** Whether the node knows where the partitions are. */
+  readonly hasMap: boolean;
+  readonly status: Wire<'ClusterHealth'>['status'];
+  readonly service: Wire<'ClusterHealth'>['service'];
   /** What nodes report of themselves, such as a stalled disk. */
   readonly problems: readonly string[];
   readonly partitions: number;
@@ -47,41 +50,30 @@ export async function readCluster(signal: AbortSignal): Promise<Cluster> {
     ask<Wire<'Partitions'>>('/api/v1/cluster/partitions', { signal }),
   ]);
   const partitions = table.map(({ primary, replicas }) => [primary, ...replicas]);
-  const nodes = health.nodes.map(({ id, self, state, roster, version }): ClusterNode => {
+  const nodes = health.nodes.map(({ id, self, state, roster, version, minority_mode }): ClusterNode => {
     const replica = replication.replicas.find(({ replica_node }) => replica_node === id);
     return {
       id,
       state,
       isSelf: self,
       isLeaving: roster === 'draining' || roster === 'decommissioning',
+      isInMinorityMode: minority_mode === true,
+      fault: health.service.faults.find(({ node }) => node === id)?.cause,
       version,
       leads: partitions.filter(([primary]) => primary === id).length,
       copies: partitions.filter((replicas) => replicas.includes(id)).length,
       ...(replica && { behind: { entries: replica.lag_entries, seconds: replica.lag_seconds } }),
     };
   });
-  const config =
-    replication.state === 'replicating'
-      ? await ask<Wire<'ReplicationConfig'>>('/api/v1/cluster/replication/config', { signal })
-      : undefined;
-  const outlook =
-    config &&
-    outlookOf({
-      self: nodes.find(({ isSelf }) => isSelf)!.id,
-      alive: nodes.filter(({ state }) => state === 'alive').map(({ id }) => id),
-      hasMajority: health.quorum,
-      voters: replication.voters,
-      partitions,
-      waitsForAll: config.ack === 'all',
-      isAvailable: config.partition_policy === 'available',
-    });
   const withoutRoom = health.without_room?.map(({ node, reason }) => `${node} has no room: ${reason}`) ?? [];
   return {
     name: health.cluster,
     runsAlone: health.mode === 'single',
-    waitsFor: health.state === 'forming' ? (health.waiting_for ?? 'waiting for other nodes') : undefined,
+    isForming: health.state === 'forming',
     hasMajority: health.quorum,
-    outlook,
+    hasMap: replication.state === 'replicating',
+    status: health.status,
+    service: health.service,
     problems: [...(health.problems ?? []), ...withoutRoom],
     partitions: replication.partitions,
     copies: replication.copies,

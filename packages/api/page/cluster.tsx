@@ -25,7 +25,7 @@ export function Cluster() {
       <div class="views">
         <figure>
           <Picture cluster={cluster} />
-          {cluster.outlook && (
+          {cluster.hasMap && (
             <figcaption>Each node shows how many of the {cluster.partitions} partitions it leads.</figcaption>
           )}
         </figure>
@@ -77,38 +77,29 @@ function Unknown() {
   );
 }
 
+const looks = { healthy: 'well', degraded: 'fair', critical: 'poor' } as const;
+
+/** Shows the node's account of what works, and judges nothing itself. */
 function Summary({ cluster }: { readonly cluster: State }) {
-  const { nodes, runsAlone, waitsFor, outlook, problems, copies, lackCopies, partitions } = cluster;
+  const { nodes, runsAlone, hasMap, status, service, problems, copies, lackCopies, partitions } = cluster;
   const self = nodes.find(({ isSelf }) => isSelf)!;
-  const alive = nodes.filter(({ state }) => state === 'alive').length;
-  const works = runsAlone || outlook?.works === true;
-  const isWell = lackCopies === 0 && alive === nodes.length && problems.length === 0;
-  const count = alive === nodes.length ? `All ${nodes.length}` : `${alive} of ${nodes.length}`;
   return (
-    <div class={`health ${!works ? 'poor' : isWell ? 'well' : 'fair'}`} role="status">
-      {runsAlone ? (
-        <>
-          <h2>One node, which runs alone</h2>
-          <p>Each memory is on one disk. The loss of this node would stop reads and writes.</p>
-        </>
-      ) : outlook === undefined ? (
-        <>
-          <h2>{self.id} belongs to no cluster yet</h2>
-          <p>It takes no writes. {sentence(waitsFor ?? 'waiting for the map of its cluster')}</p>
-        </>
-      ) : (
-        <>
-          <h2>{count} nodes are alive</h2>
-          <p>
-            <b>{outlook.now}</b> {outlook.afterLoss}
-          </p>
-          <p class="soft">
-            {lackCopies > 0 && `${lackCopies} of ${partitions} partitions are on fewer than ${copies} disks. `}
-            {isWell && works && `Each memory is on ${counted(copies, 'disk')}. `}
-            As {self.id} sees it.
-          </p>
-        </>
-      )}
+    <div class={`health ${looks[status]}`} role="status">
+      <h2>{titleOf(cluster, self.id)}</h2>
+      <p>
+        <b>{service.summary}</b> {service.after_loss}
+      </p>
+      {service.limits.map(({ summary, names }) => (
+        <p key={summary} class="bad">
+          {sentence(summary)} {names.length > 0 && `This includes ${names.join(', ')}.`}
+        </p>
+      ))}
+      <p class="soft">
+        {lackCopies > 0 && `${lackCopies} of ${partitions} partitions are on fewer than ${copies} disks. `}
+        {runsAlone && 'Each memory is on one disk.'}
+        {hasMap && status === 'healthy' && `Each memory is on ${counted(copies, 'disk')}. `}
+        {!runsAlone && `As ${self.id} sees it.`}
+      </p>
       {problems.map((problem) => (
         <p key={problem} class="bad">
           {problem}
@@ -116,6 +107,15 @@ function Summary({ cluster }: { readonly cluster: State }) {
       ))}
     </div>
   );
+}
+
+function titleOf({ nodes, runsAlone, isForming, hasMajority, service }: State, self: string): string {
+  if (runsAlone) return 'One node, which runs alone';
+  if (isForming) return `${self} belongs to no cluster yet`;
+  if (!hasMajority) return `${self} waits for a majority`;
+  const working = nodes.filter(({ state, fault }) => state === 'alive' && fault === undefined).length;
+  const isAll = working === nodes.length && service.faults.length === 0;
+  return `${isAll ? `All ${nodes.length}` : `${working} of ${nodes.length}`} nodes are in service`;
 }
 
 function NewsList({ news }: { readonly news: readonly News[] }) {
@@ -136,7 +136,7 @@ function NewsList({ news }: { readonly news: readonly News[] }) {
 
 function Node({
   node,
-  cluster: { runsAlone, outlook, hasMajority },
+  cluster: { runsAlone, hasMap, hasMajority },
   spaces,
   playground,
 }: {
@@ -146,18 +146,24 @@ function Node({
   readonly spaces: readonly string[];
   readonly playground: Playground | undefined;
 }) {
-  const takesWrites = node.state === 'alive' && hasMajority && (runsAlone || outlook !== undefined);
+  const takesWrites = node.fault === undefined && hasMajority && (runsAlone || hasMap);
   return (
     <li class={node.state}>
       <h3>
-        {node.id} <span class="state">{node.isLeaving ? 'is being emptied' : node.state}</span>
+        {node.id} <span class="state">{stateOf(node)}</span>
       </h3>
       <p class="soft">
-        {outlook && workOf(node)} {takesWrites && spaces.length > 0 && ledSpaces(spaces)}
+        {hasMap && workOf(node)} {takesWrites && spaces.length > 0 && ledSpaces(spaces)}
       </p>
+      {node.state === 'alive' && node.fault !== undefined && <p class="bad">{sentence(node.fault)}</p>}
       {playground && <Buttons playground={playground} id={node.id} />}
     </li>
   );
+}
+
+function stateOf({ isLeaving, isInMinorityMode, state }: ClusterNode): string {
+  if (isLeaving) return 'is being emptied';
+  return isInMinorityMode && state === 'alive' ? 'in minority mode' : state;
 }
 
 function workOf({ leads, copies, behind, state }: ClusterNode): string {

@@ -14,14 +14,14 @@ const outcomesOf = (results) => results.map(({ outcome, error }) => error?.code 
 
 let spaces = 0;
 /** A new space, and the contents of each call that stores into it. */
-function newSpace(membership?) {
+function newSpace() {
   const space = `space-${++spaces}`;
   const rounds: string[][] = [];
   const put = (content: string, more = {}, key = 'city') => ({
     draft: { space, content, tags: [], metadata: { 'engram.key': key }, ...more },
   });
   const send = (items, options = {}, failureOf = (_round: number): Error | undefined => undefined) =>
-    new KeyOrder(membership).store(items, 'idempotencyKey' in options, async (drafts, places) => {
+    new KeyOrder().store(items, async (drafts, places) => {
       const failure = failureOf(rounds.push(drafts.map(({ content }) => content)));
       return failure ? drafts.map(() => refusal(failure)) : engine.storeBatch(drafts, optionsOfItems(options, places));
     });
@@ -106,20 +106,16 @@ test.each([
   [[1, 2], 'already-stored'],
 ])('if attempts have stored two puts of a key in the epochs %j, the second is %s', async (epochs, outcome) => {
   const { put } = newSpace();
-  const results = await new KeyOrder().store([put('Oslo', vector), put('Graz')], true, async (_, [place]) => [
+  const results = await new KeyOrder().store([put('Oslo', vector), put('Graz')], async (_, [place]) => [
     { outcome: 'already-stored', memory: { id: nextVersion(slotOfKey('city'), undefined, epochs[place], 1n) } },
   ]);
   expect(outcomesOf(results)).toEqual(['already-stored', outcome]);
 });
 
-test.each([
-  ['0.8.0', { idempotencyKey: 'once' }, [['Oslo'], ['Graz']]],
-  ['0.8.0', {}, [['Graz']]],
-  ['0.9.0', { idempotencyKey: 'once' }, [['Graz']]],
-])('beside a node of %s, a batch with %j is written as %j', async (version, options, expected) => {
-  const { rounds, put, send } = newSpace({ nodes: () => [{}, { services: { version } }] });
-  await send([put('Oslo'), put('Graz')], options);
-  expect(rounds).toEqual(expected);
+test('a batch with an idempotency key absorbs puts too', async () => {
+  const { rounds, put, send } = newSpace();
+  await send([put('Oslo'), put('Graz')], { idempotencyKey: 'once' });
+  expect(rounds).toEqual([['Graz']]);
 });
 
 test('a batch of a stream waits only for those with which it shares a key', async () => {
@@ -129,8 +125,8 @@ test('a batch of a stream waits only for those with which it shares a key', asyn
   const stored = [{ outcome: 'stored' }, { outcome: 'stored' }];
   let finishFirst;
   const puts = (...keys: string[]) => keys.map((key) => put(key, {}, key));
-  const first = order.store(puts('a', 'b'), false, () => new Promise((resolve) => (finishFirst = resolve)));
-  const others = ['b', 'c'].map((key) => order.store(puts(key), false, async () => (begun.push(key), stored)));
+  const first = order.store(puts('a', 'b'), () => new Promise((resolve) => (finishFirst = resolve)));
+  const others = ['b', 'c'].map((key) => order.store(puts(key), async () => (begun.push(key), stored)));
   await others[1];
   expect(begun).toEqual(['c']);
   finishFirst(stored);

@@ -5,7 +5,6 @@
  * A store keeps only the latest version of a key. So a put that a later one replaces in any case is *absorbed*: it is checked but not
  * written, and shares the fate of that one. Other puts of one key are written in consecutive rounds.
  */
-import type { Membership } from '@engram/cluster/internal/membership';
 import { hasKey, refusal, slotWrittenBy, type BatchResult, type MemoryDraft } from '@engram/engine/internal/node';
 import { EngramError } from '@engram/kernel';
 import { LongWork } from '@engram/kernel/internal/node';
@@ -37,14 +36,9 @@ interface Batch {
 /** One for each request. The batches of a stream may overlap, and one waits only for those with which it shares a key. */
 export class KeyOrder {
   readonly #inProgress = new Set<Batch>();
-  readonly #membership: Pick<Membership, 'nodes'> | undefined;
-
-  constructor(membership?: Pick<Membership, 'nodes'>) {
-    this.#membership = membership;
-  }
 
   /** Must be called in the order of the batches. Rejects only if the first round does. */
-  async store(given: readonly Checked[], hasIdempotencyKey: boolean, store: StoreRound): Promise<BatchResult[]> {
+  async store(given: readonly Checked[], store: StoreRound): Promise<BatchResult[]> {
     const results = new Array<BatchResult>(given.length);
     const items: Item[] = [];
     for (const [place, item] of given.entries()) {
@@ -55,7 +49,7 @@ export class KeyOrder {
     const keys = new Set(puts.map(({ key }) => key));
     const earlier = [...this.#inProgress].filter((batch) => puts.some(({ key }) => batch.keys.has(key)));
     const storeAfterEarlier = async (): Promise<void> => {
-      if (keys.size < puts.length) await plan(puts, results, !(hasIdempotencyKey && this.#hasOlderNode()));
+      if (keys.size < puts.length) await plan(puts, results);
       if (earlier.length > 0) await Promise.all(earlier.map(({ stored }) => stored));
       await storeRounds(items, results, store);
     };
@@ -63,11 +57,6 @@ export class KeyOrder {
     this.#inProgress.add(batch);
     await batch.stored.finally(() => this.#inProgress.delete(batch));
     return results;
-  }
-
-  /** If the client repeated its batch at a node of 0.8.0, that would write the absorbed puts over their successor. */
-  #hasOlderNode(): boolean {
-    return this.#membership?.nodes().some(({ services }) => services?.version.startsWith('0.8.')) === true;
   }
 }
 
@@ -85,7 +74,7 @@ function keyWrittenBy(draft: MemoryDraft): string | undefined {
 }
 
 /** Gives each put a refusal, the put that absorbs it, or its round. */
-async function plan(all: readonly Item[], results: BatchResult[], mayAbsorb: boolean): Promise<void> {
+async function plan(all: readonly Item[], results: BatchResult[]): Promise<void> {
   const work = new LongWork();
   for (const puts of groupBy(all, ({ key }) => key)) {
     if (puts.length === 1) continue;
@@ -95,7 +84,7 @@ async function plan(all: readonly Item[], results: BatchResult[], mayAbsorb: boo
     for (const put of puts.toReversed()) {
       if (work.isDue) await work.step();
       const { draft, place } = put;
-      if (!mayAbsorb || dependsOnKey(draft)) lastByLength.clear();
+      if (dependsOnKey(draft)) lastByLength.clear();
       else {
         try {
           completeDraft(draft, versionZero(slotWrittenBy(draft)), 0);

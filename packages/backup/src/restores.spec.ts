@@ -83,6 +83,19 @@ describe('a restore does not begin', () => {
     await expect(restores.begin(otherId, undefined, empty)).rejects.toThrow('not finished');
     await expect(restores.begin(id, 'later', empty)).rejects.toThrow('not finished');
   });
+
+  test('beside a mistyped one, until the request in the hint has ended that', async () => {
+    const { restores } = cluster();
+    await restores.begin(otherId, undefined, empty);
+    const { hint } = await restores.begin(id, undefined, empty).catch((error) => error);
+    const body = JSON.parse(/POST \/api\/v1\/cluster\/restore and the body (.*)/.exec(hint)[1]);
+    await restores.advance(body.snapshot_id, body.parts_done, body.done);
+    expect(await restores.begin(id, undefined, empty)).toMatchObject({ backup: id });
+
+    await restores.advance(id, 1, false);
+    const written = await restores.begin(otherId, undefined, empty).catch((error) => error);
+    expect(written.hint).toMatch(/finish it\. For another backup, start all nodes with empty data directories\.$/);
+  });
 });
 
 test('operations are written in the order of their partition, with the part, and a failure of any is reported', async () => {

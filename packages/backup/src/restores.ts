@@ -49,9 +49,7 @@ export class Restores {
       throw new EngramError(
         'precondition_failed',
         `The restore of backup ${before.backup}${before.to === undefined ? '' : ` to ${before.to}`} has begun and is not finished.`,
-        {
-          hint: 'Restore that backup again to finish it. For another backup, start all nodes with empty data directories.',
-        },
+        { hint: `Restore that backup again to finish it. ${howToAbandon(before)}` },
       );
     }
     const { spaces, missing } = await listSpaces();
@@ -152,6 +150,13 @@ export class Restores {
       at = end;
     }
   }
+}
+
+/** Another backup needs a cluster without data, so ending a restore helps only while it has written nothing. */
+function howToAbandon({ backup, partsDone }: RestoreState): string {
+  if (partsDone > 0) return 'For another backup, start all nodes with empty data directories.';
+  const body = JSON.stringify({ snapshot_id: backup, parts_done: 0, done: true });
+  return `If its id was a mistake, end it with POST /api/v1/cluster/restore and the body ${body}`;
 }
 
 function running(state: RestoreState | undefined, backup: string): RestoreState {

@@ -1,5 +1,5 @@
 /** What the client sends, and makes of responses. A function stands in for the node, on which this package does not depend. */
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { EngramClient } from './engram-client.js';
 
 const time = '2024-05-01T09:00:00.000Z';
@@ -162,7 +162,6 @@ test.each(['forget', 'get', 'history'] as const)('%s asks the named space, or th
 
 const pages = {
   stale: () => Response.json([memory('forgotten')], { headers: { 'x-engram-partial': 'the primary is away' } }),
-  empty: () => Response.json([], { headers: { 'x-engram-partial': 'the primary is away' } }),
   first: () => Response.json([memory('a')], { headers: { link: '</?cursor=a>; rel="next"' } }),
   last: () => Response.json([memory('b')]),
 };
@@ -171,17 +170,10 @@ test.each([
   [['first', 'last'], {}, 'a b'],
   [['first', 'stale'], {}, 'a forgotten(partial)'],
   [['first', 'stale'], { consistency: 'any' }, 'a forgotten(partial)'],
-  [['first', 'empty'], {}, 'a refused'],
-  [['empty'], { consistency: 'any' }, 'refused'],
 ])('from the pages %j, all with %j yields: %s', async (script, options, expected) => {
   const { client, sent } = clientOf(() => pages[script[sent.length - 1] ?? 'stale'](), options);
   const seen: string[] = [];
-  try {
-    for await (const { id, partial } of client.all()) seen.push(partial ? `${id}(partial)` : id);
-  } catch (error) {
-    expect(error).toMatchObject({ code: 'unavailable', retryable: true });
-    seen.push('refused');
-  }
+  for await (const { id, partial } of client.all()) seen.push(partial ? `${id}(partial)` : id);
   expect(seen.join(' ')).toBe(expected);
 });
 
@@ -242,4 +234,25 @@ test('a draft whose space is undefined goes to the space of its call', async () 
   const drafts = [undefined, 'own'].map((space) => ({ content: 'tea', space }));
   await client.rememberMany(drafts, { space: 'travel' });
   expect(JSON.parse(sent[0]!.body).map((draft) => draft.memory_space)).toEqual(['travel', 'own']);
+});
+
+const absent = { error: { code: 'space_not_found', message: 'No such space.', space: 'new' } };
+
+test.each([
+  ['recall', (client) => client.recall('tea', { space: ['new', 'old'] }), Response.json(absent, { status: 404 })],
+  ['deleteSpace', (client) => client.deleteSpace('old'), Response.json({ memories: 1, generation: 0 })],
+])('the second request of %s has only the time that the first has left', async (_, call, first) => {
+  const realNow = performance.now.bind(performance);
+  const now = vi.spyOn(performance, 'now');
+  onTestFinished(() => now.mockRestore());
+  const { client, sent } = clientOf(
+    () => {
+      now.mockImplementation(() => realNow() + 3_599_990);
+      const { signal } = sent.at(-1)!;
+      if (sent.length === 1) return first;
+      return new Promise((_, reject) => signal!.addEventListener('abort', () => reject(signal!.reason)));
+    },
+    { timeoutMs: 3_600_000 },
+  );
+  await expect(call(client)).rejects.toMatchObject({ code: 'deadline_exceeded' });
 });

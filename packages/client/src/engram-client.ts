@@ -9,7 +9,7 @@ import {
   type Forgotten,
 } from './erasure.js';
 import { readEvents } from './events.js';
-import { mayBeStale, isAbsent } from './failures.js';
+import { isAbsent } from './failures.js';
 import { checkFilter, filterNames, inPath } from './filter.js';
 import { nextId } from './ids.js';
 import { jsonOf } from './json.js';
@@ -34,7 +34,7 @@ import type {
   StoredMemory,
   WithinTime,
 } from './memories.js';
-import { isPartial, Requests, type Answer, type Call } from './requests.js';
+import { isPartial, Requests, type Answer, type Call, timeLeft } from './requests.js';
 import { storeAll, type Retries } from './store-all.js';
 import { Stores } from './stores.js';
 import { isNode, overFetch, overNodeHttp, type Fetch } from './transport.js';
@@ -207,17 +207,17 @@ export class EngramClient {
       limit,
       min_confidence: minConfidence,
       explain,
-      timeout_ms: Math.ceil(Math.min(timeoutMs * shareOfServer, recallMsMax)),
     };
     const only = typeof space === 'string' && space !== '*' ? space : undefined;
     let spaces = only === undefined ? space : [only];
-    for (;;) {
+    const beganAt = performance.now();
+    for (let leftMs = timeoutMs; ; leftMs = timeLeft(timeoutMs, beganAt)) {
       const answer = await this.#unlessAbsent({
         method: 'POST',
         path: '/api/v1/recall',
-        body: { ...request, spaces },
+        body: { ...request, timeout_ms: Math.ceil(Math.min(leftMs * shareOfServer, recallMsMax)), spaces },
         space: only,
-        timeoutMs,
+        timeoutMs: leftMs,
         signal,
       });
       if (!(answer instanceof EngramError)) return answerOf(answer.body as WireAnswer);
@@ -252,7 +252,7 @@ export class EngramClient {
    * `space_not_found` if it never existed.
    */
   deleteSpace(space: string, options: DeleteSpaceOptions = {}): Promise<{ readonly memories: number }> {
-    return deleteSpace(this.#requests, space, options);
+    return deleteSpace(this.#requests, space, options, this.#timeoutMs);
   }
 
   /** Returns one memory by its id. */
@@ -281,8 +281,6 @@ export class EngramClient {
     checkOptions('all', options, allNames);
     for (let { after } = options; ;) {
       const { memories, next, partial } = await this.#page({ ...options, limit: 1_000, after } as ListFrom, true);
-      // Only a node of 0.8.0 sends such a page.
-      if (partial && !memories.length) throw mayBeStale();
       for (const memory of memories) yield partial ? { ...memory, partial } : memory;
       if (next === undefined) return;
       // Pages by id ascend, so they come to an end. A cursor by time has no such order as text.

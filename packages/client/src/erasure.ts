@@ -2,7 +2,7 @@ import { checkOptions } from './check-options.js';
 import { fieldError, notOfNode } from './engram-error.js';
 import { checkFilter, filterNames, inPath, withoutValue } from './filter.js';
 import type { InSpace, MemoryFilter, WithinTime } from './memories.js';
-import type { Requests } from './requests.js';
+import { timeLeft, type Requests } from './requests.js';
 import { cueFields } from './wire.js';
 
 /** Which memories to forget: at least one field, and all that are given apply together. */
@@ -77,26 +77,28 @@ export async function deleteSpace(
   requests: Requests,
   space: string,
   options: DeleteSpaceOptions,
+  defaultTimeoutMs: number,
 ): Promise<{ readonly memories: number }> {
   checkOptions('deleteSpace', options, ['dryRun', 'timeoutMs', 'signal']);
-  const { dryRun = false, timeoutMs, signal } = options;
+  const { dryRun = false, timeoutMs = defaultTimeoutMs, signal } = options;
   // A path would take any scalar for a name.
   if (typeof space !== 'string')
     throw fieldError('space', `the space is ${String(space)}`, 'Name the space to delete.');
   const path = `/api/v1/spaces/${inPath('space', space)}`;
-  const send = async (query: string, isWrite?: boolean) => {
+  const send = async (query: string, leftMs: number, isWrite?: boolean) => {
     const { body } = await requests.send({
       method: 'DELETE',
       path: `${path}?${query}`,
       space,
       isWrite,
-      timeoutMs,
+      timeoutMs: leftMs,
       signal,
     });
     return body as { readonly memories: number; readonly generation: number };
   };
-  const { memories, generation } = await send('dry_run=true');
+  const beganAt = performance.now();
+  const { memories, generation } = await send('dry_run=true', timeoutMs);
   // An attempt that was given up may still arrive after the name is in use again.
-  if (!dryRun) await send(`generation=${generation}`, true);
+  if (!dryRun) await send(`generation=${generation}`, timeLeft(timeoutMs, beganAt), true);
   return { memories };
 }

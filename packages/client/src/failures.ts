@@ -49,13 +49,6 @@ function withReason(error: NetworkError): NetworkError {
   return reason ? { code: `ERR_SSL_${reason.toUpperCase().replaceAll(' ', '_')}`, reason } : error;
 }
 
-export function mayBeStale(): EngramError {
-  return new EngramError('unavailable', 'the node may be stale', {
-    hint: 'Start the other nodes.',
-    retryable: true,
-  });
-}
-
 /** Whether a write that failed may have happened: its node says so, or it got no response. */
 export function mayHaveArrived({ code, cause, details, retryable }: EngramError): boolean {
   if (details['indeterminate'] === true) return true;

@@ -20,10 +20,7 @@ export interface Memory {
 }
 
 /** A memory that has just been stored. */
-export interface StoredMemory extends Memory {
-  /** Only from a node of 0.8.0, which cuts a long text: how many characters at its start a recall can find. */
-  readonly searchableCharacters?: number;
-}
+export type StoredMemory = Memory;
 
 /** A memory that was read by its id or key, or by `all`. */
 export interface FoundMemory extends Memory {
@@ -279,8 +276,6 @@ export interface Progress {
   readonly refused: number;
   /** The first hundred refusals: the position among all memories, counted from 0, and why. */
   readonly refusals: readonly { readonly index: number; readonly error: Error }[];
-  /** Only from a node of 0.8.0: the first hundred stored memories of which a recall can find only the start. */
-  readonly partlySearchable?: readonly { readonly index: number; readonly searchableCharacters: number }[];
 }
 
 /** An event of the cluster, such as `member_alive`. */

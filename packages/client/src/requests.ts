@@ -73,6 +73,10 @@ export interface RequestsOptions {
 /** Whether a replica that may lack the latest writes has responded. */
 export const isPartial = ({ header }: Answer): boolean => typeof header('x-engram-partial') === 'string';
 
+/** What is left of the timeout of a call that began at this time of `performance.now()`, for its next request. */
+export const timeLeft = (timeoutMs: number, beganAt: number): number =>
+  Math.max(1, Math.floor(timeoutMs - (performance.now() - beganAt)));
+
 const requestsAtOnce = 8;
 /** Stores take turns of their own, and more of them: those that wait for a failover must not hold up the others. */
 const storesAtOnce = 32;

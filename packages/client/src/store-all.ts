@@ -16,7 +16,6 @@ export interface StoreAllOptions {
 
 interface WireResult {
   readonly error?: WireError;
-  readonly searchable_characters?: number;
 }
 
 const draftsOfRequestMax = 256;
@@ -38,17 +37,12 @@ export async function storeAll(
   const flush = async (): Promise<void> => {
     if (group.length === 0) return;
     const first = progress.stored + progress.refused;
-    const { refused, searchable } = await storeGroup(group, send);
+    const refused = await storeGroup(group, send);
     const refusals = [...refused].map(([at, error]) => ({ index: first + at, error }));
-    const partlySearchable = [
-      ...(progress.partlySearchable ?? []),
-      ...[...searchable].map(([at, searchableCharacters]) => ({ index: first + at, searchableCharacters })),
-    ].slice(0, listedMax);
     progress = {
       stored: progress.stored + group.length - refusals.length,
       refused: progress.refused + refusals.length,
       refusals: [...progress.refusals, ...refusals].slice(0, listedMax),
-      ...(partlySearchable.length > 0 && { partlySearchable }),
     };
     group = [];
     characters = 0;
@@ -72,13 +66,12 @@ export async function storeAll(
 
 /**
  * Stores some drafts. Those whose primary could not take them are sent again a few times. Returns the errors of the others,
- * and the searchable characters of texts that are too long, by the position of the draft.
+ * by the position of the draft.
  */
 async function storeGroup(
   drafts: readonly string[],
   send: StoreAllOptions['send'],
-): Promise<{ readonly refused: ReadonlyMap<number, EngramError>; readonly searchable: ReadonlyMap<number, number> }> {
-  const searchable = new Map<number, number>();
+): Promise<ReadonlyMap<number, EngramError>> {
   const refused = new Map<number, EngramError>();
   let left = drafts.map((draft, at) => ({ draft, at }));
   const beganAt = performance.now();
@@ -93,8 +86,7 @@ async function storeGroup(
       retries,
     )) as readonly WireResult[];
     left = left.filter(({ at }, i) => {
-      const { error: wire, searchable_characters: characters } = results[i] ?? {};
-      if (characters !== undefined) searchable.set(at, characters);
+      const wire = results[i]?.error;
       refused.delete(at);
       if (wire === undefined) return false;
       const error = errorIn(wire);
@@ -102,7 +94,7 @@ async function storeGroup(
       retries.onFailure(error);
       return error.retryable;
     });
-    if (left.length === 0 || tries === triesMax) return { refused, searchable };
+    if (left.length === 0 || tries === triesMax) return refused;
     await pause(pauseMs * tries);
   }
 }

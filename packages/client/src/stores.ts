@@ -7,7 +7,7 @@ import type { AtLevel, PutDetails, StoredMemory, WithinTime } from './memories.j
 import { onAbort } from './on-abort.js';
 import { slowMsOf, type Pace } from './pace.js';
 import { waitOf, type Requests } from './requests.js';
-import { errorIn, query, storedOf, type WireError, type WireStored } from './wire.js';
+import { errorIn, memoryOf, query, type WireError, type WireMemory } from './wire.js';
 
 const batchMax = 64;
 /** At most 768 KB of UTF-8, below the 1 MB that proxies accept by default. A longer memory goes alone. */
@@ -65,7 +65,7 @@ interface Lane {
   inFlight: number;
 }
 
-interface WireResult extends Pick<WireStored, 'stored_at' | 'searchable_characters'> {
+interface WireResult extends Pick<WireMemory, 'stored_at'> {
   readonly outcome: string;
   readonly error?: WireError;
 }
@@ -85,7 +85,7 @@ function arrayOf(stores: readonly Store[]): string {
 /** Names the id, with which the caller can repeat a write that may have happened. */
 function fail(store: Store, error: unknown = tooLate(store.timeoutMs, store.lastError, store.sentAt > 0)): void {
   const isUnsure = store.unsure > 0 && error instanceof EngramError;
-  store.end(undefined, isUnsure ? indeterminate(error, (JSON.parse(store.json) as WireStored).id) : error);
+  store.end(undefined, isUnsure ? indeterminate(error, (JSON.parse(store.json) as WireMemory).id) : error);
 }
 
 /**
@@ -272,7 +272,7 @@ export class Stores {
         .then(({ body }) =>
           finish((store) =>
             isSingle
-              ? store.end(storedOf(body as WireStored))
+              ? store.end(memoryOf(body as WireMemory))
               : this.#settle(store, (body as WireResult[])?.[store.index]),
           ),
         )
@@ -296,11 +296,11 @@ export class Stores {
       store.onEnd = () => clearTimeout(pause);
     } else if (error !== undefined && !/^(invalid_argument|payload_too_large)$/.test(error.code)) fail(store, error);
     else if (result?.outcome === 'stored' || (result?.outcome === 'already_stored' && store.name !== 'id')) {
-      const draft = JSON.parse(store.json) as Partial<WireStored> & { readonly key?: string };
+      const draft = JSON.parse(store.json) as Partial<WireMemory> & { readonly key?: string };
       const keyed = store.name === 'key' && { metadata: { 'engram.key': draft.key, ...draft.metadata } };
       const defaults = { tags: [], confidence: defaultConfidence, when: result.stored_at };
       // In Node.js 20, a spread that adds fields takes longer than all the rest of a call.
-      store.end(storedOf(Object.assign(defaults, draft, keyed, result) as WireStored));
+      store.end(memoryOf(Object.assign(defaults, draft, keyed, result) as WireMemory));
     }
     // Only a request of its own returns the memory that another call has stored, or an error that does not speak of the batch.
     else this.#sendAlone(store, error);

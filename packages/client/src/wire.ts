@@ -10,7 +10,6 @@ import type {
   MemoryFilter,
   RecallAnswer,
   ScoreParts,
-  StoredMemory,
 } from './memories.js';
 
 export interface WireMemory {
@@ -22,10 +21,6 @@ export interface WireMemory {
   readonly when: string;
   readonly stored_at: string;
   readonly metadata?: Readonly<Record<string, JsonValue>>;
-}
-
-export interface WireStored extends WireMemory {
-  readonly searchable_characters?: number;
 }
 
 export interface WireAnswer {
@@ -74,11 +69,6 @@ export function memoryOf({
     storedAtMs: Date.parse(stored_at),
     ...(metadata !== undefined && { metadata }),
   };
-}
-
-export function storedOf(stored: WireStored): StoredMemory {
-  const { searchable_characters: searchableCharacters } = stored;
-  return searchableCharacters === undefined ? memoryOf(stored) : { ...memoryOf(stored), searchableCharacters };
 }
 
 export function answerOf({ memories, confidence, partial, missing, rerank_skipped }: WireAnswer): RecallAnswer {

@@ -6,7 +6,7 @@ export interface RemoteOptions {
   readonly mayBegin?: boolean;
   /** Whether the node of agents is started if it does not run. @default true */
   readonly mayStart?: boolean;
-  /** Whether the command can read the responses of a node before 0.8.0. @default false */
+  /** Whether the command can read the responses of a node before 0.9.0. @default false */
   readonly acceptsOlderNodes?: boolean;
   readonly ca?: string;
   readonly timeout: number;

@@ -31,6 +31,8 @@ export interface Stream {
   /** Whether the stream is a terminal. Colours, progress bars and the window width are used only there. */
   readonly isTTY?: boolean;
   readonly columns?: number;
+  /** Aborts when nothing more can be written, as after `| head`. Only a command that changes nothing may stop for it. */
+  readonly lost?: AbortSignal;
   write(text: string): boolean;
   once(event: 'drain', listener: () => void): unknown;
 }
@@ -48,8 +50,18 @@ export const exitCodes = {
   interrupted: 130,
 } as const;
 
-/** Writes a line. If the reader is slower, waits until the stream can take more. */
+/** Ends a command that only prints, because its output is lost. */
+export class OutputLost extends Error {
+  override readonly name = 'OutputLost';
+}
+
+/**
+ * Writes a line of a command that only prints. If the reader is slower, waits until the stream can take more.
+ *
+ * @throws OutputLost
+ */
 export async function printLine(stream: Stream, line: string): Promise<void> {
+  if (stream.lost?.aborted) throw new OutputLost();
   if (!stream.write(`${line}\n`)) await new Promise<void>((resolve) => stream.once('drain', resolve));
 }
 

@@ -1,3 +1,4 @@
+import { ManualClock } from '@engram/kernel';
 import { expect, test } from 'vitest';
 import { engineWithReplicas } from '../test/scripted-replicas.js';
 import { deleteSpace, forgetMatching, type RunErasure } from './erasing-calls.js';
@@ -28,8 +29,8 @@ test('a filter forgets nothing without a confirmation, or with a field that has 
 
 test('a dry run deletes nothing, and a late attempt spares a new space of the same name', async () => {
   const node = await filled(async (repeat, isWrite) => isWrite && (await node.store('new'), repeat()));
-  await deleteSpace(node.run, 'notes', { dryRun: true });
+  await deleteSpace(node.run, new ManualClock(), 'notes', { dryRun: true });
   expect(node.ids()).toEqual(['private']);
-  await deleteSpace(node.run, 'notes', {});
+  await deleteSpace(node.run, new ManualClock(), 'notes', {});
   expect(node.ids()).toEqual(['new']);
 });

@@ -1,4 +1,4 @@
-import { OptionsError, parseSpaceId, type MemoryId } from '@engram/kernel';
+import { nowMs, OptionsError, parseSpaceId, type Clock, type MemoryId } from '@engram/kernel';
 import { checkOptions } from '@engram/kernel/internal/core';
 import type { InSpace, MemoryFilter } from '@engram/memory';
 import { defaultSpace } from '@engram/memory/internal/node';
@@ -34,9 +34,9 @@ export interface DeleteSpaceOptions extends WithinTime {
   readonly dryRun?: boolean;
 }
 
-/** Runs one request, with its retries. */
+/** Runs one request, with its retries. `spentMs` is what earlier requests of the call have used of its timeout. */
 export type RunErasure = <Result>(
-  terms: { readonly timeoutMs: number | undefined; readonly isWrite: boolean },
+  terms: { readonly timeoutMs: number | undefined; readonly spentMs?: number; readonly isWrite: boolean },
   call: (erasure: ErasureOperations) => Promise<Result>,
 ) => Promise<Result>;
 
@@ -85,15 +85,19 @@ export async function forgetMatching(
 
 export async function deleteSpace(
   run: RunErasure,
+  clock: Clock,
   name: string,
   options: DeleteSpaceOptions,
 ): Promise<{ readonly memories: number }> {
   checkOptions<DeleteSpaceOptions>('deleteSpace', options, { dryRun: true, timeoutMs: true });
   const [space, { timeoutMs }] = [parseSpaceId(name), options];
+  const beganMs = nowMs(clock);
   const { memories, generation } = await run({ timeoutMs, isWrite: false }, (erasure) =>
     erasure.deleteSpace(space, { dryRun: true }),
   );
+  if (options.dryRun) return { memories };
+  const spentMs = nowMs(clock) - beganMs;
   // An attempt that was given up may still arrive after the name is in use again.
-  if (!options.dryRun) await run({ timeoutMs, isWrite: true }, (erasure) => erasure.deleteSpace(space, { generation }));
+  await run({ timeoutMs, spentMs, isWrite: true }, (erasure) => erasure.deleteSpace(space, { generation }));
   return { memories };
 }

@@ -104,12 +104,11 @@ test('every node sees what was remembered through any other', async () => {
         `Note number ${index} about tea`,
       ]);
     // A follower can answer for a slow primary here, and may lack the last 2 s.
-    const answer = await vi.waitFor(async () => {
+    await vi.waitFor(async () => {
       const found = await node.recall('tea', { space: '*' });
       expect(contents(found).sort()).toEqual([0, 1, 2].map((index) => `Note number ${index} about tea`));
-      return found;
+      expect(found).toMatchObject({ partial: false, missing: [] });
     }, 60_000);
-    expect(answer).toMatchObject({ partial: false, missing: [] });
     expect((await node.list({ space: 'space-1' })).memories).toHaveLength(1);
     expect((await node.spaces()).spaces.map(({ space }) => space)).toEqual([
       'default',

@@ -1,6 +1,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { EngramError } from '@engram/kernel';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { openMemoryNode } from './memory-node.js';
 import { RoutedEngine } from './node/routing/routed-engine.js';
@@ -44,6 +46,26 @@ test.each([
   await memory[method](...operands, { ...options, timeoutMs: 3_600_000 });
   expect(operation.mock.calls).toMatchObject([expected]);
   expect(routing.mock.calls[0][0].remainingMs()).toBeGreaterThan(3_000_000);
+});
+
+test.each([
+  ['recall', ['tea'], { space: ['new', 'old'] }],
+  ['deleteSpace', ['old'], {}],
+])('the second request of %s has only the time that the first has left', async (method, operands, options) => {
+  const recall = async ({ spaces }) => {
+    await pause(25);
+    if (spaces.includes('new')) throw new EngramError('space_not_found', 'No space.', { details: { space: 'new' } });
+    return {};
+  };
+  const timesLeft: number[] = [];
+  const routing = vi.spyOn(RoutedEngine.prototype, 'for').mockImplementation((caller) => {
+    timesLeft.push(caller.remainingMs());
+    return { recall, erasure: { deleteSpace: () => pause(25, {}) } };
+  });
+  onTestFinished(() => routing.mockRestore());
+  await memory[method](...operands, { ...options, timeoutMs: 3_600_000 });
+  expect(timesLeft).toHaveLength(2);
+  expect(timesLeft[1]).toBeLessThan(3_600_000 - 20);
 });
 
 test('each memory without an id gets its own before it is routed', async () => {

@@ -372,9 +372,11 @@ class ClusteredMemories extends NodeHandle implements MemoryNodeHandle {
       const { space, limit = recallLimitDefault, timeoutMs, ...options } = given;
       const asked = cueOf(cue);
       let spaces = space === '*' ? ('*' as const) : spacesOf(space);
+      const beganMs = nowMs(this.#host.clock);
       for (;;) {
         const request = { ...options, limit, spaces, cue: asked };
-        const answer = await this.#run({ timeoutMs }, (operations) => operations.recall(request)).catch(spaceNotFound);
+        const terms = { timeoutMs, spentMs: nowMs(this.#host.clock) - beganMs };
+        const answer = await this.#run(terms, (operations) => operations.recall(request)).catch(spaceNotFound);
         if (!('unknown' in answer)) return answer;
         // A space exists from its first memory on. Until then it is empty.
         spaces = spaces === '*' ? [] : spaces.filter((known) => known !== answer.unknown);
@@ -401,7 +403,7 @@ class ClusteredMemories extends NodeHandle implements MemoryNodeHandle {
   }
 
   deleteSpace(space: string, options: DeleteSpaceOptions = {}): Promise<{ readonly memories: number }> {
-    return this.watched('deleteSpace', space, () => deleteSpace(this.#erase, space, options));
+    return this.watched('deleteSpace', space, () => deleteSpace(this.#erase, this.#host.clock, space, options));
   }
 
   get(id: string, given: ReadFrom = {}): Promise<FoundMemory | undefined> {
@@ -476,10 +478,13 @@ class ClusteredMemories extends NodeHandle implements MemoryNodeHandle {
   async #run<Result>(
     {
       timeoutMs = timeoutMsDefault,
+      spentMs = 0,
       isWrite = false,
       consistency,
     }: {
       readonly timeoutMs?: number | undefined;
+      /** What earlier requests of the same call have used of the timeout. */
+      readonly spentMs?: number;
       readonly isWrite?: boolean;
       readonly consistency?: string | undefined;
     },
@@ -490,7 +495,8 @@ class ClusteredMemories extends NodeHandle implements MemoryNodeHandle {
     if (consistency !== undefined && consistency !== 'primary' && consistency !== 'any')
       throw new OptionsError('consistency', `must be primary or any, not ${describeValue(consistency)}`);
     const late = `The cluster did not respond within ${timeoutMs} ms.`;
-    return this.node.calls.settle(this.#attempt(timeoutMs, consistency, call), { timeoutMs, late, isWrite });
+    const leftMs = Math.max(1, timeoutMs - spentMs);
+    return this.node.calls.settle(this.#attempt(leftMs, consistency, call), { timeoutMs: leftMs, late, isWrite });
   }
 
   async #attempt<Result>(

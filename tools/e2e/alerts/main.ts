@@ -125,7 +125,7 @@ const troubles: readonly Trouble[] = [
   },
   {
     what: 'a node has too little RAM',
-    alerts: ['EngramRamFull'],
+    alerts: ['EngramRamFull', 'EngramCallsNotServed'],
     begin: () => restartWithRam(3, '64MiB'),
     end: () => restartWithRam(3, '64TiB'),
   },

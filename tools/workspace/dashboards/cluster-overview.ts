@@ -20,6 +20,15 @@ export const clusterOverview: Dashboard = {
           limit: 1,
         },
         {
+          title: 'Spaces that refuse calls',
+          description:
+            'Through the node that serves the fewest. `engram status` names the cause. Runbook: what-works.md',
+          kind: 'value',
+          unit: 'none',
+          queries: [{ expr: 'max(engram_unserved_spaces{outcome="refused"})' }],
+          limit: 1,
+        },
+        {
           title: 'Network',
           description: 'Split while a node does not hear from another one. Runbook: no-quorum.md',
           kind: 'value',

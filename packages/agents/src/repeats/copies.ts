@@ -55,11 +55,6 @@ export function statedMs({ whenMs, storedAtMs }: Copy): number | undefined {
   return whenMs !== storedAtMs && whenMs % 1_000 === 0 ? whenMs : undefined;
 }
 
-/** A tag can name a project or a user, for whom the same words are a separate fact. */
-export function hasOnlyTags({ tags }: Copy, allowed: readonly string[]): boolean {
-  return tags.every((tag) => tag === pinnedTag || allowed.includes(tag));
-}
-
 /** The id of the project that the memory was stored in, if that is recorded. */
 export const projectIdOf = ({ metadata }: Pick<Copy, 'metadata'>): unknown => metadata?.[originKeys.project];
 

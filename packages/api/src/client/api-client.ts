@@ -47,7 +47,7 @@ export interface ApiClientOptions {
   readonly certificate?: string | undefined;
   /** Where else the user may find a node, if none answers here. @default nowhere */
   readonly otherNode?: string;
-  /** Whether the node is first asked for its release, and refused if that is before 0.8.0. @default false */
+  /** Whether the node is first asked for its release, and refused if that is before 0.9.0. @default false */
   readonly refusesOlderNodes?: boolean;
   /** Which personal memories it reads. @default 'shown' */
   readonly owners?: OwnersView;
@@ -517,7 +517,7 @@ function versionIn(text: string): string {
 }
 
 function olderNode(url: string, release: string): EngramError {
-  const message = `the node at ${url} runs ${release}, and this command refuses nodes before 0.8.0`;
+  const message = `the node at ${url} runs ${release}, and this command refuses nodes before 0.9.0`;
   return new EngramError('precondition_failed', message, {
     hint: 'Use the command of its own release, or upgrade the node: `engram upgrade check` says how. A node of agents is upgraded when they are restarted.',
   });

@@ -6,6 +6,7 @@ import { errorStatus } from '@engram/rpc';
 import { ClusterDefinition, decodeMessage, encodeMessage, methodPath } from '@engram/rpc/internal/node';
 import { Client, credentials, Metadata, status } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
+import { accountIn } from '../../test/fake-account.js';
 import { FakeMembership, nodeIn } from '../../test/fake-membership.js';
 import { FakePlacement, mapOf } from '../../test/fake-placement.js';
 import { start } from '../../test/standard-services-fixtures.js';
@@ -21,7 +22,10 @@ async function served(parts: object = {}) {
   membership.stateOf = () => 'alive';
   placement.known = mapOf('the-cluster', ['node-1', 'node-2'].map(parseNodeId));
   const operator = { execute: async (command: object) => ({ changed: commands.push(command) > 0 }) };
-  const { server } = await start({ cluster: { membership, placement, operator, access: undefined, ...parts } });
+  const accountant = { account: () => accountIn(membership, placement) };
+  const { server } = await start({
+    cluster: { membership, placement, accountant, operator, access: undefined, ...parts },
+  });
   const client = new Client(server.address, credentials.createInsecure());
   onTestFinished(() => client.close());
   /** Resolves to the response, or to the status of the failure. */

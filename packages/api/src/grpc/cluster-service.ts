@@ -1,6 +1,7 @@
 /** The service `engram.v1.Cluster`, with the commands, permissions and audit records of the HTTP routes. */
 import type { Membership } from '@engram/cluster/internal/membership';
 import type { ClusterAdmin, PlacementView } from '@engram/cluster/internal/node';
+import { limitInWords, type Accountant } from '@engram/engine/internal/node';
 import { EngramError, parseNodeId, type NodeId } from '@engram/kernel';
 import type { CallContext, CompleteHandlers } from '@engram/rpc';
 import type { ClusterDefinition, ClusterNode } from '@engram/rpc/internal/node';
@@ -9,11 +10,12 @@ import type { AuditAction } from '../access/audit-log.js';
 import type { Permission } from '../access/roles.js';
 import { noClusterAdmin, nodeRolesOf } from '../health/cluster-admin.js';
 import { clusterProblems, clusterWarnings } from '../health/conditions.js';
-import { clusterSummaryOf } from '../health/node-health.js';
+import { limitsShownMax, underReplicatedIn } from '../health/node-health.js';
 
 export interface ClusterServiceParts {
   readonly membership: Membership;
   readonly placement: PlacementView;
+  readonly accountant: Pick<Accountant, 'account'>;
   /** Undefined on a node that runs alone. */
   readonly operator: Pick<ClusterAdmin, 'execute'> | undefined;
   /** Undefined where everybody may do everything. */
@@ -21,7 +23,7 @@ export interface ClusterServiceParts {
 }
 
 export function clusterService(parts: ClusterServiceParts): CompleteHandlers<typeof ClusterDefinition> {
-  const { membership, placement, operator = noClusterAdmin, access } = parts;
+  const { membership, placement, accountant, operator = noClusterAdmin, access } = parts;
 
   function nodeOf(id: NodeId): ClusterNode {
     const map = placement.map();
@@ -67,13 +69,16 @@ export function clusterService(parts: ClusterServiceParts): CompleteHandlers<typ
       }),
     removeNode: ({ nodeId, force }, call) =>
       operate(call, 'removeNode', nodeId, (node) => operator.execute({ kind: 'decommission', node, force })),
-    getClusterHealth(_request, call) {
+    async getClusterHealth(_request, call) {
       authorize(call, 'monitor', 'getClusterHealth');
-      const { status, quorum, underReplicated } = clusterSummaryOf(membership, placement);
+      const account = await accountant.account();
       return {
-        status,
-        quorum,
-        underReplicated,
+        status: account.clusterStatus,
+        quorum: account.hasQuorum,
+        underReplicated: underReplicatedIn(placement),
+        summary: account.summary,
+        limits: account.limits.slice(0, limitsShownMax).map((limit) => limitInWords(limit, account.partitions)),
+        afterLoss: account.lossSummary,
         nodes: membership.nodes().map(({ id }) => nodeOf(id)),
         problems: clusterProblems(membership),
         warnings: clusterWarnings(membership, placement),

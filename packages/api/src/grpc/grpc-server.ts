@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { after, EngramError, OptionsError, type Clock, type ErrorCode, type Log } from '@engram/kernel';
+import { after, EngramError, OptionsError, type Clock, type ErrorCode } from '@engram/kernel';
 import { systemClock } from '@engram/kernel/node';
 import {
   MemoryDefinition,
@@ -12,7 +12,7 @@ import { ClusterDefinition, limitReadAhead, toCallHandler, standardServices } fr
 import type { Accept, ClusterDriver, PeerLinks, PeerTls } from '@engram/cluster/internal/node';
 import { logVerbosity, ServerCredentials, setLogVerbosity, type Server, type ServerOptions } from '@grpc/grpc-js';
 import { Admission } from '../http/admission.js';
-import { LongWork } from '@engram/kernel/internal/node';
+import { backgroundClock, LongWork } from '@engram/kernel/internal/node';
 import {
   fromClient,
   memoryCalls,
@@ -28,6 +28,7 @@ import { BoundedServer } from './bounded-server.js';
 import { clusterService, type ClusterServiceParts } from './cluster-service.js';
 import { boundRequests } from './request-bounds.js';
 import { memoryService, type GrpcMetrics } from './memory-service.js';
+import { isBug, isRefusal, RefusalLog, type RefusalLogger } from '../refusal-log.js';
 import { isVerbose } from '../verbose.js';
 
 /** The part of the engine that gRPC needs. */
@@ -70,7 +71,7 @@ export interface GrpcServerOptions {
   readonly isReady?: () => boolean;
   /** Executes the calls that other nodes forward. @default as those of clients */
   readonly forwardedFor?: OperationsFor;
-  /** A pino logger, or an object with this method. Only failures are logged, and at level `debug` each call. */
+  /** A pino logger, or an object with these methods. Only failures are logged, and at level `debug` each call. */
   readonly log: GrpcLog;
   readonly metrics?: GrpcMetrics;
   /** @default nothing is traced */
@@ -98,7 +99,7 @@ export interface GrpcServerOptions {
 }
 
 /** The part of a pino logger that gRPC needs. */
-export interface GrpcLog extends Pick<Log, 'error'> {
+export interface GrpcLog extends RefusalLogger {
   /** @default not `debug` */
   readonly level?: string;
   debug?(details: object, message: string): void;
@@ -141,16 +142,16 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
     ...calls,
     operationsFor: (caller) => operationsFor(fromClient(caller)),
     metrics,
-    membership: options.cluster?.membership,
     storeStreamsMax: limits.maxStoreStreams,
     stopping: stopping.signal,
     tracing,
   });
+  const refusals = new RefusalLog(log, ports?.clock ?? backgroundClock);
   const serviceOptions: GrpcServiceOptions = {
     messageBytesMax: limits.maxMessageBytes,
     newRequestId: requestIds(ports?.requestIdPrefix),
     node: engine.nodeId,
-    onFinished: observing((finished) => countCall(finished, metrics), log),
+    onFinished: observing((finished) => countCall(finished, metrics), log, refusals),
     ...(ports ? { time: ports } : { turns: () => new LongWork() }),
   };
   const { definition, implementation } = toGrpcService(MemoryDefinition, handlers, serviceOptions);
@@ -208,7 +209,7 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
   );
   server.addService(definition, implementation);
   if (options.cluster) {
-    const onFinished = observing(() => undefined, log);
+    const onFinished = observing(() => undefined, log, refusals);
     const service = toGrpcService(ClusterDefinition, clusterService(options.cluster), {
       ...serviceOptions,
       onFinished,
@@ -236,7 +237,8 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
     peerHostFailure: server instanceof BoundedServer ? server.peerHostFailure : undefined,
     close(graceMs) {
       stopping.abort();
-      return shutDown(server, options.peers?.links.forwardedAnswered(), graceMs, ports?.clock);
+      const forwardedAnswered = options.peers?.links.forwardedAnswered();
+      return shutDown(server, forwardedAnswered, graceMs, ports?.clock).finally(() => refusals.close());
     },
   };
 }
@@ -301,14 +303,24 @@ function countCall({ method, seconds, error }: FinishedCall, metrics: GrpcMetric
   else if (method !== 'StoreStream') metrics?.succeeded(operation, seconds);
 }
 
-/** Counts each call, and logs an internal error with the request id that the client received. */
-function observing(count: (finished: FinishedCall) => void, log: GrpcLog): (finished: FinishedCall) => void {
+/**
+ * Counts each call, and logs an internal error with the request id that the client received.
+ *
+ * @param refusals Absent for forwarded calls, because the node of the client logs their refusal.
+ */
+function observing(
+  count: (finished: FinishedCall) => void,
+  log: GrpcLog,
+  refusals?: RefusalLog,
+): (finished: FinishedCall) => void {
   const logsAll = isVerbose(log);
   return (finished) => {
     const { method, call, error } = finished;
     if (logsAll) logCall(finished, log);
     count(finished);
-    if (error === undefined || !['internal', 'assertion_failed'].includes(codeOf(error))) return;
+    if (error instanceof EngramError && isRefusal(error.code))
+      refusals?.add(error, { requestId: call.requestId, method });
+    if (error === undefined || !isBug(codeOf(error))) return;
     log.error(
       { err: error, method, requestId: call.requestId, peer: call.peer },
       'gRPC call failed with an unexpected error',

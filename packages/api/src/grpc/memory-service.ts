@@ -1,4 +1,3 @@
-import type { Membership } from '@engram/cluster/internal/membership';
 import { EngramError } from '@engram/kernel';
 import {
   draftOf,
@@ -25,8 +24,6 @@ export interface MemoryServiceOptions {
   /** Time limit of a recall that does not name one, in milliseconds. */
   readonly recallTimeoutMs: number;
   readonly metrics?: GrpcMetrics | undefined;
-  /** @default a node that runs alone */
-  readonly membership?: Membership | undefined;
   /** Largest message that is sent. A page of a list is shortened to fit. */
   readonly messageBytesMax: number;
   /** Maximum number of concurrent store streams. Further ones are refused as overloaded. */
@@ -48,7 +45,6 @@ const retryAfterMs = 1_000;
 /** Implements the Memory service of `engram.v1` with an engine. */
 export function memoryService({
   metrics,
-  membership,
   storeStreamsMax,
   stopping,
   tracing,
@@ -64,7 +60,7 @@ export function memoryService({
       storeStreams += 1;
       try {
         const written = new SessionTracker();
-        const order = new KeyOrder(membership);
+        const order = new KeyOrder();
         const answers = pipelined(untilStopping(batches, stopping), async (batch) => {
           call.checkDeadline();
           const operations = operationsFor(call);
@@ -109,7 +105,7 @@ async function storeBatch(
     }
   });
   const options = writeOptionsOf(batch);
-  const results = await order.store(items, options.idempotencyKey !== undefined, (round, places) =>
+  const results = await order.store(items, (round, places) =>
     operations.storeBatch(round, optionsOfItems(options, places)),
   );
   metrics?.batchItems(results);

@@ -1,6 +1,7 @@
 /** What the live nodes say is wrong with them, in the words of health. */
 import type { Membership } from '@engram/cluster/internal/membership';
 import type { PlacementView } from '@engram/cluster/internal/node';
+import { announced } from '@engram/engine/internal/node';
 import { addressWarnings } from './advertised-addresses.js';
 import { failureDomainWarnings } from './failure-domains.js';
 
@@ -19,13 +20,4 @@ export function clusterWarnings(membership: Membership, placement: PlacementView
     ...announced(membership, 'warnings'),
     ...failureDomainWarnings(placement.map()),
   ];
-}
-
-function announced(membership: Membership, kind: 'problems' | 'warnings'): string[] {
-  const removed = membership.removed();
-  return membership
-    .nodes()
-    .filter(({ id, state }) => (state === 'alive' || state === 'suspect') && !removed.has(id))
-    .flatMap((node) => (node[kind] ?? []).map((text) => `node ${node.id}: ${text}`))
-    .slice(0, shownMax);
 }

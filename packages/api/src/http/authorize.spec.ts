@@ -7,6 +7,7 @@ import { parseNodeId, parseSpaceId } from '@engram/kernel';
 import { createMemoryClient, MemoryDefinition } from '@engram/rpc';
 import { Client, credentials, Metadata } from '@grpc/grpc-js';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { accountIn } from '../../test/fake-account.js';
 import { FakeMembership } from '../../test/fake-membership.js';
 import { FakePlacement } from '../../test/fake-placement.js';
 import { httpNode, type HttpNode } from '../../test/http-node.js';
@@ -190,11 +191,17 @@ test('an open stream of stores ends when its key is revoked', async () => {
 
 test('over gRPC, the cluster is shown to monitors, and changed by operators once the audit log has recorded it', async () => {
   const execute = vi.fn();
-  const service = clusterService({ membership, placement, operator: { execute }, access: keys.access });
+  const service = clusterService({
+    accountant: { account: () => accountIn(new FakeMembership(), new FakePlacement()) },
+    membership,
+    placement,
+    operator: { execute },
+    access: keys.access,
+  });
   const as = (role: Role) => ({ header: () => headersOf[role].authorization }) as never;
   const request = { nodeId: 'node-1', force: false };
-  expect(() => service.getClusterHealth({}, as('admin'))).toThrow('may not');
-  expect(service.getClusterHealth({}, as('monitor'))).toHaveProperty('nodes');
+  await expect(service.getClusterHealth({}, as('admin'))).rejects.toThrow('may not');
+  expect(await service.getClusterHealth({}, as('monitor'))).toHaveProperty('nodes');
   for (const change of [service.addNode, service.removeNode]) {
     await expect(change(request, as('monitor'))).rejects.toThrow('may not');
     vi.spyOn(keys.access.audit, 'record').mockRejectedValueOnce(new Error('the disk has failed'));

@@ -13,7 +13,7 @@ import type { Access } from '../access/access.js';
 import type { KeyAdmin } from '../access/key-admin.js';
 import type { Permission } from '../access/roles.js';
 import type { Membership } from '@engram/cluster/internal/membership';
-import type { Engine, MemoryOperations, OperationName, RequestQueues } from '@engram/engine/internal/node';
+import type { Accountant, Engine, MemoryOperations, OperationName, RequestQueues } from '@engram/engine/internal/node';
 import type { OpenedNode } from '@engram/engine/internal/open-node';
 import type { ModelStatus } from '../models/models.js';
 import type { ServerMetrics } from '../metrics/index.js';
@@ -68,6 +68,9 @@ export type HttpEngine = Pick<
   | 'health'
   | 'ready'
   | 'status'
+  | 'obstacles'
+  | 'partitions'
+  | 'staleReason'
   | 'withoutPrimary'
 >;
 
@@ -86,6 +89,8 @@ export interface RouteContext {
   readonly queues: RequestQueues;
   readonly membership: Membership;
   readonly placement: PlacementView;
+  /** Says what works. Routes only show its account. */
+  readonly accountant: Pick<Accountant, 'account' | 'readiness'>;
   readonly primaries: PrimaryHeader;
   /** Executes admin commands of the cluster. */
   readonly operator: ClusterAdmin;

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { mapOf } from '../../test/fake-placement.js';
 import { RoutedNodes } from '../../test/routed-nodes.js';
 import { PrimaryHeader, primaryHeader } from './primary-header.js';
-import { unplaced } from './server.js';
+import { unplaced } from '@engram/cluster/internal/node';
 
 let nodes: RoutedNodes;
 beforeAll(async () => {

@@ -6,8 +6,7 @@ import { OpenConnections } from '../open-connections.js';
 import { randomBytes } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { EngramError, type NodeId } from '@engram/kernel';
-import { DEFAULT_PARTITIONS, partitionOf } from '@engram/placement/internal/core';
-import { unsplit, type ClusterAdmin, type PlacementView } from '@engram/cluster/internal/node';
+import { unplaced, type ClusterAdmin, type PlacementView } from '@engram/cluster/internal/node';
 import {
   fastify,
   LogController,
@@ -30,9 +29,10 @@ import {
   operationsAlone,
   RequestQueues,
   type OperationsFor,
+  Accountant,
 } from '@engram/engine/internal/node';
 import { systemClock } from '@engram/kernel/node';
-import { turnForShortWork, wallClockMs } from '@engram/kernel/internal/node';
+import { backgroundClock, turnForShortWork, wallClockMs } from '@engram/kernel/internal/node';
 import { givenRequestId, requestIdHeader } from '@engram/rpc/internal/headers';
 import { acceptFirst } from './accept-first.js';
 import { Admission } from './admission.js';
@@ -51,6 +51,7 @@ import { PrimaryHeader } from './primary-header.js';
 import { allSchemas, resources } from './resources.js';
 import { begunOf } from './short-path/begun.js';
 import { addShortPath, type FailedRequest } from './short-path/routes.js';
+import { isBug, isRefusal, RefusalLog } from '../refusal-log.js';
 import { isVerbose } from '../verbose.js';
 import { jsonOf } from '@engram/common/well-formed-json';
 import type { Backups, Restores } from '@engram/backup/node';
@@ -100,6 +101,8 @@ export interface HttpServerOptions {
   readonly models?: RouteContext['models'];
   /** Which node has which partitions. @default this node has all of them */
   readonly placement?: PlacementView;
+  /** Says what works. @default one that asks no other node */
+  readonly accountant?: Accountant;
   /** The HTTP address of a node, as `host:port`. @default responses name no primaries */
   readonly addressOf?: (node: NodeId) => string | undefined;
   /** @default refuses every admin command, because the node runs alone */
@@ -130,26 +133,6 @@ const LATE_CHECK_MS = 5_000;
 /** Validators depend only on the schemas, so all servers of a process share them. */
 const validators = requestValidators(allSchemas);
 
-/** The placement of a node that runs alone: it has every partition. */
-export const unplaced: PlacementView = {
-  map: () => undefined,
-  replication: () => undefined,
-  partitionOf: (space) => partitionOf(space, DEFAULT_PARTITIONS),
-  steward: () => undefined,
-  hasQuorum: () => true,
-  coordinator: undefined,
-  isAlive: () => true,
-  problemWith: () => undefined,
-  isInMinorityMode: false,
-  formats: undefined,
-  split: () => unsplit,
-  failure: undefined,
-  isRemoved: false,
-  hasLostVote: false,
-  refusals: () => ({ calls: 0, claims: 0 }),
-  comparisons: () => undefined,
-};
-
 /** Builds the server. `listen` starts it. `close` lets requests in flight finish and then stops. */
 export function createHttpServer(options: HttpServerOptions): HttpServer {
   const {
@@ -167,6 +150,7 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
     onRequest = () => undefined,
   } = options;
   const membership = options.membership ?? new SingleNodeMembership(engine.nodeId, engine.status().startedAtMs);
+  const accountant = options.accountant ?? new Accountant({ engine, membership, placement });
   const limits = resolveHttpLimits(options.limits);
   const admission = options.admission ?? new Admission(limits.storesInFlightMax, limits.requestBytesInFlightMax);
   const hosts = new KnownHosts({
@@ -234,9 +218,12 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
     discovery: () => membership.discoveryMetrics(),
     joined: () => membership.formation()?.state === 'joined',
     placement: () => placement,
+    account: () => accountant.account(),
     hasLeft: (node) => membership.stateOf(node) === 'left',
   });
 
+  const refusals = new RefusalLog(log, backgroundClock);
+  server.addHook('onClose', async () => refusals.close());
   /** Counts and logs a failure. */
   const report = (error: unknown, { id, method, url, operation }: FailedRequest, consumes?: readonly string[]) => {
     const known = toEngramError(error, consumes) ?? unforeseen(error);
@@ -244,10 +231,9 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
     const response = errorResponse(known, id);
     // The query is not logged, because it may contain private text.
     const about = { requestId: id, method, path: url.split('?', 1)[0], code: known.code };
-    // Retryable errors are normal, for example while a cluster elects a primary, so they are not logged as errors.
-    if (response.status >= 500 && !known.retryable)
-      log.error({ err: error, ...about }, 'a request failed with an internal error');
-    else log[response.status >= 500 ? 'warn' : 'debug'](about, known.message);
+    if (isBug(known.code)) log.error({ err: error, ...about }, 'a request failed with an internal error');
+    else if (isRefusal(known.code)) refusals.add(known, about);
+    else log.debug(about, known.message);
     return response;
   };
   const answerError = (error: unknown, request: FastifyRequest, reply: FastifyReply): void => {
@@ -306,6 +292,7 @@ export function createHttpServer(options: HttpServerOptions): HttpServer {
     queues,
     membership,
     placement,
+    accountant,
     primaries: new PrimaryHeader(engine.nodeId, placement, options.addressOf ?? (() => undefined)),
     operator,
     backups: options.backups,

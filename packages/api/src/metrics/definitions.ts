@@ -1,5 +1,8 @@
 import { operationNames, requestRoutes } from '@engram/engine/internal/node';
 
+export const healthStatuses = ['healthy', 'degraded', 'no_quorum', 'failed'] as const;
+const unservedLabels = { call: 'writes, gets, recalls', outcome: 'waiting, provisional, partial, refused' } as const;
+
 export const batchOutcomes = ['stored', 'already_stored', 'refused'] as const;
 export type BatchOutcome = (typeof batchOutcomes)[number];
 
@@ -48,6 +51,26 @@ export const metricDefinitions = {
     labels: { version: 'the version of the server' },
   },
 
+  engram_health: {
+    type: 'gauge',
+    help: '1 for the status that /health has.',
+    labels: { status: healthStatuses.join(', ') },
+  },
+  engram_unserved_partitions: {
+    type: 'gauge',
+    help: 'Partitions in which such a call through this node meets this outcome, unless its space has a policy of its own.',
+    labels: unservedLabels,
+  },
+  engram_unserved_spaces: {
+    type: 'gauge',
+    help: 'Existing spaces in which such a call through this node meets this outcome, whatever their policy.',
+    labels: unservedLabels,
+  },
+  engram_indispensable_nodes: {
+    type: 'gauge',
+    help: 'Nodes whose loss would get such calls refused in further spaces.',
+    labels: { call: unservedLabels.call },
+  },
   engram_warning: {
     type: 'gauge',
     help: '1 while /health has this warning. Not every warning has a series.',
@@ -162,7 +185,7 @@ export const metricDefinitions = {
     labels: { limit: 'such as cgroup or heap' },
   },
   engram_ram_used_bytes: { type: 'gauge', help: 'RAM usage per limit.', labels: { limit: 'the same' } },
-  engram_ram_full: { type: 'gauge', help: '1 while stores are refused for lack of RAM.' },
+  engram_ram_full: { type: 'gauge', help: '1 while any space refuses stores for lack of RAM.' },
   engram_spaces_without_index: { type: 'gauge', help: 'Spaces whose recall index does not fit in RAM.' },
 
   engram_disk_free_bytes: {
@@ -183,6 +206,11 @@ export const metricDefinitions = {
     type: 'gauge',
     help: '1 for the current state of the write-ahead log.',
     labels: { state: walStates.join(', ') },
+  },
+
+  engram_log_lines_dropped_total: {
+    type: 'counter',
+    help: 'Log lines that were lost, because standard error was full, closed or not read.',
   },
 
   engram_trace_spans_total: {

@@ -4,7 +4,10 @@ import { type DiskSpace, within } from '@engram/kernel/internal/node';
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import {
   operationNames,
+  readOutcomes,
   requestRoutes,
+  writeOutcomes,
+  type Account,
   type BatchResult,
   type EngineStatus,
   type LaneStatus,
@@ -19,6 +22,7 @@ import type { BackupCounters } from '@engram/backup/node';
 import { balanceOf, countsIn, type PlacementView } from '@engram/cluster/internal/node';
 import type { CertificateState } from '../tls/node-certificates.js';
 import {
+  healthStatuses,
   metricDefinitions,
   operationBuckets,
   spanOutcomes,
@@ -56,6 +60,7 @@ export interface MetricSources {
   readonly joined: () => boolean;
   readonly certificates: () => readonly CertificateState[];
   readonly placement: () => PlacementView;
+  readonly account: () => Promise<Account>;
   /** Whether another node has said that it stops. */
   readonly hasLeft: (node: NodeId) => boolean;
   /** The file system of the data directory. */
@@ -64,6 +69,7 @@ export interface MetricSources {
   readonly backups: () => BackupCounters;
   /** Undefined where nothing is traced. */
   readonly spans: () => SpanCounts | undefined;
+  readonly droppedLogLines: () => number;
   readonly models: () => readonly ModelStatus[];
   readonly purgeOwedSeconds: () => number;
   /** The text of each warning that holds, by name. */
@@ -98,6 +104,7 @@ export class ServerMetrics {
     this.#lag = new EventLoopLag(this.#registry);
     this.#gauges.engram_build_info.set({ version }, 1);
     this.#gauges.engram_up.set(0);
+    this.#gauges.engram_cluster_quorum.set(1);
     readHistogram(this.#registry, 'engram_memory_operation_duration_seconds', () => timed(this.#byOperation));
     readHistogram(this.#registry, 'engram_forwarded_duration_seconds', () => timed(this.#forwarded));
     readHistogram(this.#registry, 'engram_swim_probe_rtt_seconds', () => [
@@ -191,12 +198,31 @@ export class ServerMetrics {
 
   /** All metrics in the Prometheus text format. */
   async render(): Promise<string> {
+    const account = await this.#sources.account?.();
+    if (account) this.#readAccount(account);
     this.#read();
     this.#readRam();
     this.#lag.publish();
     // A disk that does not answer must not hide the other metrics.
     await within(diskAnswerMs, this.#readDisk()).catch(() => false);
     return this.#registry.metrics();
+  }
+
+  #readAccount({ status, hasQuorum, limits, losses }: Account): void {
+    const gauges = this.#gauges;
+    for (const each of healthStatuses) gauges.engram_health.set({ status: each }, each === status ? 1 : 0);
+    gauges.engram_cluster_quorum.set(hasQuorum ? 1 : 0);
+    for (const call of ['writes', 'gets', 'recalls'] as const) {
+      for (const outcome of (call === 'writes' ? writeOutcomes : readOutcomes).slice(1)) {
+        const alike = limits.filter((limit) => limit[call] === outcome);
+        const partitions = alike.reduce((sum, limit) => sum + limit.partitions.length, 0);
+        const spaces = alike.reduce((sum, limit) => sum + limit.spaces, 0);
+        gauges.engram_unserved_partitions.set({ call, outcome }, partitions);
+        gauges.engram_unserved_spaces.set({ call, outcome }, spaces);
+      }
+      const indispensable = new Set(losses.filter((loss) => loss[call] === 'refused').map(({ node }) => node));
+      gauges.engram_indispensable_nodes.set({ call }, indispensable.size);
+    }
   }
 
   #readRam(): void {
@@ -208,7 +234,7 @@ export class ServerMetrics {
       limits.set({ limit }, limitBytes);
       used.set({ limit }, usedBytes);
     }
-    this.#gauges.engram_ram_full.set(level === 'full' ? 1 : 0);
+    this.#gauges.engram_ram_full.set(level === 'full' || unindexed > 0 ? 1 : 0);
     this.#gauges.engram_spaces_without_index.set(unindexed);
   }
 
@@ -243,6 +269,7 @@ export class ServerMetrics {
     gauges.engram_backup_last_taken_timestamp_seconds.set((last?.takenAtMs ?? 0) / 1_000);
     gauges.engram_backup_last_bytes.set(last?.bytes ?? 0);
     setCounter(this.#counters.engram_backup_failures_total, failures);
+    setCounter(this.#counters.engram_log_lines_dropped_total, this.#sources.droppedLogLines?.() ?? 0);
     const counts = spans?.();
     for (const outcome of spanOutcomes)
       setCounter(this.#counters.engram_trace_spans_total, counts?.[outcome] ?? 0, { outcome });
@@ -338,7 +365,6 @@ export class ServerMetrics {
     const map = placement?.map();
     const status = placement?.replication();
     gauges.engram_cluster_epoch.set(map?.version ?? 0);
-    gauges.engram_cluster_quorum.set(placement?.hasQuorum() === false && !placement.isRemoved ? 0 : 1);
     const isFailing = placement !== undefined && map !== undefined && placement.coordinator?.problem !== undefined;
     gauges.engram_cluster_coordinator_failing.set(isFailing ? 1 : 0);
     const { hasLeft = () => false } = this.#sources;

@@ -15,6 +15,12 @@ export const subjects: readonly Subject[] = [
       'If a node is down, [check its disk and restart it](operations/troubleshooting.md#a-node-is-down). For a warning, read its text in `/health`.',
   },
   {
+    title: 'What is served',
+    names: /^engram_(?:health|unserved_|indispensable_)/,
+    advice:
+      'If calls are not served, `engram status` names the nodes and the cause; see [what works](operations/what-works.md).',
+  },
+  {
     title: 'Requests',
     names: /^engram_(?:operations?_|batch_|router_|query_partial)/,
     advice:
@@ -85,9 +91,9 @@ export const subjects: readonly Subject[] = [
   },
   {
     title: 'Background work',
-    names: /^engram_(?:consolidation_|memories_without_vector|trace_spans)/,
+    names: /^engram_(?:consolidation_|memories_without_vector|trace_spans|log_lines)/,
     advice:
-      'Patterns and vectors catch up by themselves. If spans are lost, check the [collector](operations/tracing.md), or lower `tracing.sample`.',
+      'Patterns and vectors catch up by themselves. If spans are lost, check the [collector](operations/tracing.md), or lower `tracing.sample`. If log lines are dropped, check [what takes the log](operations/monitoring.md#collect-logs).',
   },
 ];
 

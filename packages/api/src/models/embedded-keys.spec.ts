@@ -55,7 +55,7 @@ test('the last put of a batch stays where the vectors of the model do not fit', 
   await engine.store(city(space, 'Oslo', own));
   for (const last of [city(space, 'Graz'), city(space, 'Turin', own)]) {
     const items = [city(space, 'Porto'), last].map((draft) => ({ draft }));
-    await new KeyOrder().store(items, false, (drafts) => embedding().storeBatch(drafts));
+    await new KeyOrder().store(items, (drafts) => embedding().storeBatch(drafts));
     expect(textsOf(space)).toEqual([last.content]);
   }
 });

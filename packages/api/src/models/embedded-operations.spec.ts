@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { openEngine, operationsAlone, type Engine } from '@engram/engine/internal/node';
 import { ReplicatedNodes } from '@engram/engine/internal/testing';
 import { parseMemoryId, parseNodeId, parseSpaceId, Random } from '@engram/kernel';
@@ -130,4 +131,29 @@ test('the ids that a key gives do not depend on the slices of a batch', async ()
   );
   expect(new Set(all.map(({ memory }) => memory.id)).size).toBe(10);
   expect(await node.storeBatch([draft], { ...keyed, places: [9] })).toMatchObject([{ memory: all[9]!.memory }]);
+});
+
+describe('the model and the search share the timeout of a recall', () => {
+  /** Returns what the search is asked. */
+  const recall = (embedCue: () => Promise<Float32Array>, timeoutMs: number | undefined) => {
+    const search = new Proxy({}, { get: () => async (request: object) => request });
+    const operations = withVectors(() => search, { embedCue }, { warn() {} })({ remainingMs: () => Infinity });
+    return operations.recall({ spaces: '*', cue: { text: 'When does the ferry leave?' }, limit: 1, timeoutMs });
+  };
+
+  test('the search gets the time that the model has left', async () => {
+    const { cue, timeoutMs } = await recall(() => pause(25, one), 60_000);
+    expect(cue.embedding).toBe(one);
+    expect(timeoutMs).toBeLessThan(60_000 - 20);
+  });
+
+  test('a model that needs most of the time is left out', async () => {
+    const { cue, timeoutMs } = await recall(() => pause(1_000, one, { ref: false }), 50);
+    expect(cue.embedding).toBeUndefined();
+    expect(timeoutMs).toBeLessThan(30);
+  });
+
+  test('a recall without a timeout keeps the default of the search', async () => {
+    expect(await recall(async () => one, undefined)).toMatchObject({ cue: { embedding: one }, timeoutMs: undefined });
+  });
 });

@@ -17,12 +17,19 @@ type Parameters1<Name extends keyof MemoryOperations> = Parameters<
   Extract<MemoryOperations[Name], (...given: never[]) => unknown>
 >;
 
-type Embed = (texts: readonly string[], role?: 'question') => Promise<readonly (Float32Array | undefined)[]>;
+/** @param limitMs How long a single text may take. */
+type Embed = (
+  texts: readonly string[],
+  role?: 'question',
+  limitMs?: number,
+) => Promise<readonly (Float32Array | undefined)[]>;
 
 /** Failures are logged at most once in this interval. */
 const toldEveryMs = 60_000;
 
 const textMsMax = 3_000;
+/** The model may use this share of a recall's timeout. The rest is for the search, which needs no vector. */
+const cueShare = 0.5;
 
 /** The model gets a batch in slices of this size, so it does no more than one for a client that has given up. */
 const sliceTexts = 8;
@@ -48,13 +55,13 @@ export function withVectors(
   namesRequests: () => boolean = () => false,
 ): OperationsFor {
   let toldAtMs = -Infinity;
-  const embed: Embed = async (texts, role) => {
+  const embed: Embed = async (texts, role, limitMs = textMsMax) => {
     try {
       const vectors =
         role === 'question' ? embedder.embedCue(texts[0]!).then((vector) => [vector]) : embedder.embed(texts, role);
       // Clients wait for a single text.
-      if (texts.length <= 1 && !(await within(textMsMax, vectors, backgroundClock)))
-        throw new EngramError('deadline_exceeded', `the model took more than ${textMsMax} ms for a text`);
+      if (texts.length <= 1 && !(await within(limitMs, vectors, backgroundClock)))
+        throw new EngramError('deadline_exceeded', `the model took more than ${limitMs} ms for a text`);
       return await vectors;
     } catch (error) {
       const nowMs = performance.now();
@@ -143,15 +150,22 @@ class EmbeddedOperations implements MemoryOperations {
   async recall(
     request: Parameters<MemoryOperations['recall']>[0],
   ): Promise<Awaited<ReturnType<MemoryOperations['recall']>>> {
-    const { cue } = request;
+    const { cue, timeoutMs } = request;
     const { text = '' } = cue;
-    const [embedding] = cue.embedding === undefined && gainsByVector(text) ? await this.#embed([text], 'question') : [];
-    if (embedding === undefined) return this.#operations.recall(request);
+    if (cue.embedding !== undefined || !gainsByVector(text)) return this.#operations.recall(request);
+    const beganMs = performance.now();
+    const withTimeLeft = (): typeof request =>
+      timeoutMs === undefined
+        ? request
+        : { ...request, timeoutMs: Math.max(1, Math.floor(timeoutMs - (performance.now() - beganMs))) };
+    const limitMs = Math.min(textMsMax, Math.ceil(cueShare * (timeoutMs ?? Infinity)));
+    const [embedding] = await this.#embed([text], 'question', limitMs);
+    if (embedding === undefined) return this.#operations.recall(withTimeLeft());
     try {
-      return await this.#operations.recall({ ...request, cue: { ...cue, embedding } });
+      return await this.#operations.recall({ ...withTimeLeft(), cue: { ...cue, embedding } });
     } catch (error) {
       if (!isMismatch(error)) throw error;
-      return this.#operations.recall(request);
+      return this.#operations.recall(withTimeLeft());
     }
   }
 

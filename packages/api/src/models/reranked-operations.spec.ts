@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import { EngramClient } from '@engram/client';
 import type { Reranker } from '@engram/embedder';
 import { operationsAlone, type Caller, type Engine } from '@engram/engine/internal/node';
@@ -87,6 +88,34 @@ test('a recall with a time limit of its own waits no longer for the model', asyn
     answer.json<{ rerank_skipped: string }>().rerank_skipped,
   )!;
   expect(Number(ms)).toBeLessThan(100);
+});
+
+test('the model gets only the time that the search has left', async () => {
+  const recall: Engine['recall'] = ({ timeoutMs, ...request }) => pause(2 * timeoutMs!, node.engine.recall(request));
+  const never = { relevance: () => new Promise<never>(() => undefined) };
+  const operations = withReranker(() => ({ recall }) as Engine, never, { timeoutMs: 200, hits: 20 }, { warn() {} });
+  const request = { spaces: '*', cue: { text: 'ferry' }, limit: 5, timeoutMs: 10 } as const;
+  const { rerankSkipped } = await operations({ remainingMs: () => Infinity } as Caller).recall(request);
+  expect(rerankSkipped).toContain('within 0 ms');
+});
+
+test('an early answer has no more hits than were asked for, although the model gets more', async () => {
+  const recall: Engine['recall'] = async (request) => {
+    const answer = await node.engine.recall(request);
+    request.onImproved(answer);
+    return answer;
+  };
+  const operations = withReranker(
+    () => ({ recall }) as Engine,
+    { relevance },
+    { timeoutMs: 200, hits: 20 },
+    { warn() {} },
+  );
+  const early: string[][] = [];
+  const onImproved = ({ memories }) => early.push(memories.map(({ memory }) => memory.content));
+  const request = { spaces: '*', cue: { text: 'ferry' }, limit: 1, onImproved } as const;
+  await operations({ remainingMs: () => Infinity } as Caller).recall(request);
+  expect(early).toEqual([[first]]);
 });
 
 test('a model that fails is logged once, and clients do not learn its paths', async () => {

@@ -22,7 +22,7 @@ const files = /^GET \/(page\.css|page\.js)?$/;
 const calls = [
   /^(GET|DELETE) \/api\/v1\/(spaces|memory)\/[^/]+$/,
   /^POST \/api\/v1\/spaces\/[^/]+\/forget$/,
-  /^GET \/api\/v1\/(spaces|memory|memory\/[^/]+\/history|cluster\/(health|partitions|replication\/(status|config)))$/,
+  /^GET \/api\/v1\/(spaces|memory|memory\/[^/]+\/history|cluster\/(health|partitions|replication\/status))$/,
   /^GET \/livez$/,
   /^POST \/api\/v1\/(recall|memory|memory\/batch)$/,
 ];

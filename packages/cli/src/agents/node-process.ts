@@ -2,10 +2,11 @@ import { spawn } from 'node:child_process';
 import { open, readFile, stat, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { isProcessRunning, removePath, retryWhileBusy } from '@engram/kernel/internal/node';
+import { isDiskFull, isProcessRunning, removePath, retryWhileBusy } from '@engram/kernel/internal/node';
 import { EngramError } from '@engram/client';
 import { readLocalAccess } from '@engram/api/access/local-access';
 import type { ModelNames } from '@engram/api/models/model-names';
+import { fullDiskError, hasNoRoom, unlessDiskFull } from './full-disk.js';
 import { merged, readNote, writeNote } from './noted-models.js';
 import { ownCertificate } from './own-certificate.js';
 
@@ -45,11 +46,15 @@ const logBytesMax = 1_048_576;
 
 /** Another agent may start the node if the one that began it has not managed to do so for this long. */
 const turnMs = 30_000;
+/** On a full disk, a turn does not name its process, which may have ended. It expires within the search of another agent. */
+const unnamedTurnMs = 10_000;
 const lookEveryMs = 50;
 
 /**
  * Starts the node of a data directory as a process of its own, which outlives the agent that starts it. Resolves when the node is ready,
  * or when another process has the data directory or its turn to start; and with an error if the node has ended.
+ *
+ * Only the node can release the room that it keeps for a start, so a full disk must not stop anything before it.
  */
 export async function runNode({
   dataDirectory,
@@ -62,15 +67,15 @@ export async function runNode({
   try {
     const { cert, key } = await ownCertificate(dataDirectory);
     const noted = await readNote(dataDirectory, 'models');
-    await writeNote(dataDirectory, 'models', merged(named, noted));
+    await writeNote(dataDirectory, 'models', merged(named, noted)).catch(unlessDiskFull);
     const models = merged(named, program.canRunModels ? noted : {});
     const path = join(dataDirectory, 'agents.log');
     const size = await stat(path).then(
       (found) => found.size,
       () => 0,
     );
-    const log = await open(path, size > logBytesMax ? 'w' : 'a', 0o600);
-    const { size: before } = await log.stat();
+    const log = await open(path, size > logBytesMax ? 'w' : 'a', 0o600).catch(unlessDiskFull);
+    const before = (await log?.stat())?.size;
     // Settings for another node do not belong here.
     const inherited = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('ENGRAM_')));
     const child = spawn(
@@ -81,7 +86,7 @@ export async function runNode({
         cwd: import.meta.dirname,
         detached: true,
         windowsHide: true,
-        stdio: ['ignore', 'ignore', log.fd],
+        stdio: ['ignore', 'ignore', log?.fd ?? 'ignore'],
         env: {
           ...inherited,
           ...(await readNote(dataDirectory, 'settings')),
@@ -101,15 +106,19 @@ export async function runNode({
     let hasEnded = false;
     child.once('exit', () => (hasEnded = true)).once('error', () => (hasEnded = true));
     child.unref();
-    await log.close();
+    await log?.close();
     while (!hasEnded) {
       if ((await readLocalAccess(dataDirectory))?.pid === child.pid) return undefined;
       await pause(lookEveryMs);
     }
     if (child.exitCode === 0) return undefined;
-    const failure = failureIn((await readFile(path)).subarray(before).toString('utf8'), path);
+    const output = log === undefined ? '' : (await readFile(path)).subarray(before).toString('utf8');
+    const failure = failureIn(output, path);
+    // The node has ended by itself, and had no room to say why.
+    if (failure?.retryable === true && child.signalCode === null && (await hasNoRoom(dataDirectory)))
+      return fullDiskError(dataDirectory);
     // A mistyped model must not keep the other agents from starting the node. A kill says nothing about the model.
-    if (failure?.retryable === false) await writeNote(dataDirectory, 'models', noted);
+    if (failure?.retryable === false) await writeNote(dataDirectory, 'models', noted).catch(unlessDiskFull);
     return failure;
   } finally {
     await removePath(turn, { force: true });
@@ -123,6 +132,8 @@ async function isMine(turn: string): Promise<boolean> {
       await retryWhileBusy(() => writeFile(turn, String(process.pid), { flag: 'wx', mode: 0o600 }));
       return true;
     } catch (error) {
+      // The file stays empty, or is missing. The turn only saves work: the lock of the data directory lets one node run.
+      if (isDiskFull(error)) return true;
       if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
     }
     const holder = Number(await readFile(turn, 'utf8').catch(() => ''));
@@ -130,7 +141,9 @@ async function isMine(turn: string): Promise<boolean> {
       ({ mtimeMs }) => mtimeMs,
       () => 0,
     );
-    if (isProcessRunning(holder) && Date.now() - beganMs < turnMs) return false;
+    const ageMs = Date.now() - beganMs;
+    const isHeld = holder === 0 ? ageMs < unnamedTurnMs : isProcessRunning(holder) && ageMs < turnMs;
+    if (isHeld) return false;
     await removePath(turn, { force: true });
   }
   return false;

@@ -1,6 +1,8 @@
 /** The models that agents have named for a data directory, and their settings. Otherwise they would depend on who starts the node. */
+import { randomUUID } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { removePath, replaceFile } from '@engram/kernel/internal/node';
 import { modelRoles, noModel, type ModelNames } from '@engram/api/models/model-names';
 
 /** The variables of the configuration that an agent may give to the node. Others may be meant for another node. */
@@ -24,12 +26,23 @@ export async function readNote<Name extends keyof Notes>(dataDirectory: string, 
   }
 }
 
-export function writeNote<Name extends keyof Notes>(
+/** A note that has not changed needs no room on the disk. After a failure, the old note is whole. */
+export async function writeNote<Name extends keyof Notes>(
   dataDirectory: string,
   name: Name,
   note: Notes[Name],
 ): Promise<void> {
-  return writeFile(fileOf(dataDirectory, name), JSON.stringify(note), { mode: 0o600 });
+  const textOf = (values: object): string => JSON.stringify(values, [...keys[name]]);
+  if (textOf(note) === textOf(await readNote(dataDirectory, name))) return;
+  const file = fileOf(dataDirectory, name);
+  // Several agents may write at the same time.
+  const draft = `${file}.${randomUUID()}`;
+  try {
+    await writeFile(draft, textOf(note), { mode: 0o600, flush: true });
+    await replaceFile(draft, file);
+  } finally {
+    await removePath(draft, { force: true });
+  }
 }
 
 /** For each role the model that is named, or else the one that was noted. */

@@ -2,11 +2,12 @@ import { mkdir, readFile } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 import { EngramClient, EngramError, type Fetch } from '@engram/client';
 import { EngramError as CommandError } from '@engram/kernel';
-import { unlessAborted } from '@engram/kernel/internal/node';
+import { isDiskFull, unlessAborted } from '@engram/kernel/internal/node';
 import { identityOf, isOwn, isSameDirectory, readLocalAccess, type LocalAccess } from '@engram/api/access/local-access';
 import { modelRoles, noModel } from '@engram/api/models/model-names';
 import type { Wire } from '@engram/api/http/types';
 import { isOlder, version } from '@engram/common/version';
+import { fullDiskError, unlessDiskFull } from './full-disk.js';
 import { writeNote, type Settings } from './noted-models.js';
 import { runNode, thisProgram, type NodeProcessOptions } from './node-process.js';
 import { ownCertificateFile } from './own-certificate.js';
@@ -24,7 +25,7 @@ const signOfLifeMs = 20_000;
 export interface SharedNodeOptions extends NodeProcessOptions {
   /** How the reranker works, from the next start of the node on, whoever starts it. */
   readonly settings?: Settings | undefined;
-  /** Is told when the node has other models than this agent has named, or stays at an older version. */
+  /** Is told when the node has other models or settings than this agent has named, or stays at an older version. */
   readonly warn?: (message: string) => void;
 }
 
@@ -98,7 +99,10 @@ export class SharedNode {
     this.#hasLooked = true;
     await this.#prepare();
     if (mayReplace && (models.reranker !== undefined || Object.keys(settings).length > 0))
-      await writeNote(dataDirectory, 'settings', settings);
+      await writeNote(dataDirectory, 'settings', settings).catch((error: unknown) => {
+        unlessDiskFull(error);
+        this.#options.warn?.('the settings of the reranker stay as they were, because the disk is full.');
+      });
     let starting = false;
     let failure: EngramError | undefined;
     let outdatedKey: string | undefined;
@@ -115,12 +119,7 @@ export class SharedNode {
       starting = true;
       // A node that has ended comes back with the models that it had.
       void runNode({ ...this.#options, ...(this.#hasFound && { models: {} }) })
-        .catch(
-          ({ message }: Error) =>
-            new EngramError('invalid_config', `the memories cannot be opened: ${message}`, {
-              hint: 'Name another directory with --data-dir.',
-            }),
-        )
+        .catch((error: Error) => startError(error, dataDirectory))
         .then((error) => {
           failure = error;
           starting = false;
@@ -189,10 +188,11 @@ export class SharedNode {
     const { dataDirectory } = this.#options;
     const problem = await mkdir(dataDirectory, { recursive: true, mode: 0o700 }).then(
       () => undefined,
-      ({ message }: Error) => message,
+      (error: Error) => error,
     );
+    if (isDiskFull(problem)) throw fullDiskError(dataDirectory);
     if (problem !== undefined)
-      throw new EngramError('invalid_config', `the data directory cannot be used: ${problem}`, {
+      throw new EngramError('invalid_config', `the data directory cannot be used: ${problem.message}`, {
         hint: 'Name another one with --data-dir.',
       });
     if (!(await isOwn(dataDirectory)))
@@ -219,6 +219,13 @@ export async function ensureNode(dataDirectory: string, timeoutMs: number, signa
   } finally {
     await node.close();
   }
+}
+
+function startError(error: Error, dataDirectory: string): EngramError {
+  if (isDiskFull(error)) return fullDiskError(dataDirectory);
+  return new EngramError('invalid_config', `the memories cannot be opened: ${error.message}`, {
+    hint: 'Remove that cause, and call again. Another --data-dir would begin without these memories.',
+  });
 }
 
 function notFound(dataDirectory: string): EngramError {

@@ -1,4 +1,5 @@
 import { shorten } from '@engram/kernel/internal/core';
+import { unlessAborted } from '@engram/kernel/internal/node';
 import { EngramClient } from '@engram/client';
 import { serveStdio } from '@modelcontextprotocol/server/stdio';
 import type { Logger } from 'pino';
@@ -26,6 +27,8 @@ export interface StdioOptions extends Pick<Caller, 'lockedSpace' | 'keepsSecrets
   readonly log: Logger;
   /** Ends the connection. */
   readonly signal: AbortSignal;
+  /** Ends it without a wait for responses, which nobody would get. */
+  readonly outputLost: AbortSignal | undefined;
 }
 
 /** Agents wait a minute or less. It is longer than the search for a shared node, which knows better what went wrong. */
@@ -45,6 +48,7 @@ export async function serveAgent({
   settings,
   log,
   signal,
+  outputLost,
 }: StdioOptions): Promise<void> {
   const warn = (message: string): void => log.warn({}, message);
   const shared =
@@ -73,7 +77,7 @@ export async function serveAgent({
   );
   // The node is ready by the time of the first call.
   if (shared) void new EngramClient(options).spaces().catch(({ message }: Error) => warn(message));
-  await lines.ended(signal);
+  await unlessAborted(lines.ended(signal), outputLost).catch(() => undefined);
   await connection.close();
   tls?.close();
   await shared?.close();

@@ -89,3 +89,10 @@ export { resultMessage } from './messages/to-message.js';
 export { type DeletedSpace, type ErasureOperations, type ForgottenStep } from './erasure/erasure-operations.js';
 export { KeyLocks } from './engine/key-locks.js';
 export { WritePath } from './engine/write-path.js';
+
+// What works, and what one more loss would do.
+export type { Account, Limit } from '../core/account/account.js';
+export { readOutcomes, writeOutcomes } from '../core/account/service.js';
+export { limitInWords } from '../core/account/words.js';
+export { Accountant } from './account/accountant.js';
+export { announced } from './account/standing.js';

@@ -15,6 +15,7 @@ import {
   fillingReason,
   openDataDirectory,
   ReplicatingNode,
+  unplaced,
   type ClusterDriver,
   type DataDirectory,
   type Host,
@@ -22,6 +23,7 @@ import {
 import { nowMs, type Clock, type Log } from '@engram/kernel';
 import { guardedFiles, guardOfLock, CloseStack, within } from '@engram/kernel/internal/node';
 import type { StoreDatabase } from '@engram/memory';
+import { Accountant } from './account/accountant.js';
 import { openEngine, type CommitLogContext, type Engine, type EngineOptions } from './engine/index.js';
 import { checkPartitionCount } from './engine/partition-count.js';
 import { PatternExchange } from './patterns/pattern-exchange.js';
@@ -69,6 +71,8 @@ export interface OpenedNode {
   readonly ram?: RamGuard | undefined;
   readonly membership: MembershipLifecycle;
   readonly purges: Purges;
+  /** Says what works through this node. */
+  readonly accountant: Accountant;
   /** The following four are undefined for a node that runs alone. */
   readonly cluster: ReplicatingNode | undefined;
   readonly replicated: ClusterDriver | undefined;
@@ -129,6 +133,7 @@ export function openNode(machine: NodeHost, options: OpenNodeOptions): Promise<O
         ram,
         membership,
         purges: stack.use(openPurges(engine, undefined, host)),
+        accountant: new Accountant({ engine, membership, placement: unplaced }),
         cluster: undefined,
         replicated: undefined,
         requests: undefined,
@@ -186,7 +191,7 @@ export function openNode(machine: NodeHost, options: OpenNodeOptions): Promise<O
         // Membership knows a new node earlier. For one that it suspects, replication knows more.
         isAlive: (node) => {
           const state = reported.stateOf(node);
-          return state === 'alive' || (state === 'suspect' && driver.isAlive(node));
+          return state === 'alive' || (state === 'suspect' && driver.isHeard(node));
         },
       },
       partitionOf: settings.replication.partitionOf,
@@ -197,7 +202,9 @@ export function openNode(machine: NodeHost, options: OpenNodeOptions): Promise<O
       random: host.random.fork('routing'),
       clock: host.clock,
     });
-    return { engine, ram, membership, purges, cluster, replicated: driver, requests, routed, close };
+    const peers = { driver, requests, clock: host.clock };
+    const accountant = new Accountant({ engine, membership, placement: driver, peers });
+    return { engine, ram, membership, purges, accountant, cluster, replicated: driver, requests, routed, close };
   });
 }
 

@@ -215,11 +215,11 @@ inBrowser('the view of a cluster says what works, from before it forms until its
   const own = await start(0);
   const page = await visit(own, {}, '/#cluster');
   await see(page, 'node-0 belongs to no cluster yet');
-  await see(page, 'It takes no writes. Waiting for 2 more of the 3 nodes');
+  await see(page, 'waiting for 2 more of the 3 nodes');
 
   const others = await Promise.all([start(1), start(2)]);
   await whenSettled([own, ...others]);
-  await see(page, 'Reads and writes work. They would go on after the loss of any one node.');
+  await see(page, 'Writes, gets and recalls work. They would go on after the loss of any one node.');
   const list = await visit(own);
   await click(list, 'Add');
   await list.getByLabel('What happened?').fill('Before the loss');
@@ -227,7 +227,7 @@ inBrowser('the view of a cluster says what works, from before it forms until its
   await see(list, 'Stored in default.');
 
   await others[0].kill('SIGKILL');
-  await see(page, 'Reads and writes work. One more loss would stop them.');
+  await see(page, 'Writes, gets and recalls work. After the loss of any one node, writes and gets would fail');
   expect(await violationsIn(page)).toEqual([]);
   await others[1].kill('SIGKILL');
   await click(list, 'Add');
@@ -235,12 +235,12 @@ inBrowser('the view of a cluster says what works, from before it forms until its
   await click(list, 'Store in default');
   const refusal = await list.getByRole('form').getByRole('alert').textContent();
   expect(refusal.includes('may have been done') && refusal.includes('Nothing was changed'), refusal).toBe(false);
-  await see(page, 'Reads and writes fail: node-0 does not reach a majority.');
+  await see(page, 'node-0 waits for a majority');
   expect(await page.getByText('Takes the writes').count()).toBe(0);
 
   await Promise.all([start(1), start(2)]);
-  await see(page, 'All 3 nodes are alive');
-  await see(page, 'Reads and writes work.');
+  await see(page, 'All 3 nodes are in service');
+  await see(page, 'Writes, gets and recalls work.');
   await click(list, 'Store in default');
   await see(list, 'Stored in default.');
   await expect.poll(() => listed(list)).toEqual(['Without a majority', 'Before the loss']);
@@ -248,7 +248,7 @@ inBrowser('the view of a cluster says what works, from before it forms until its
 
   await own.kill('SIGKILL');
   await see(page, 'The state is unknown');
-  expect(await page.getByText('nodes are alive').count()).toBe(0);
+  expect(await page.getByText('nodes are in service').count()).toBe(0);
 });
 
 /** Each operation, with a part of its response. */

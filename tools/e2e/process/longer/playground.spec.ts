@@ -96,12 +96,12 @@ test.skipIf(missingBrowser !== undefined)(
     await picture('search');
 
     await page.goto(address);
-    await page.getByText('All 3 nodes are alive').waitFor();
+    await page.getByText('All 3 nodes are in service').waitFor();
     expect(page.url()).not.toContain('playground');
     await press('Write memories');
     await moreWritten();
     await press('Stop node-3');
-    await page.getByText('2 of 3 nodes are alive').waitFor();
+    await page.getByText('2 of 3 nodes are in service').waitFor();
     await page
       .getByText(/took over .* from node-3/)
       .first()
@@ -110,18 +110,18 @@ test.skipIf(missingBrowser !== undefined)(
     await picture('broken');
 
     await press('Cut off node-2');
-    await page.getByText('Reads and writes fail: node-1 does not reach a majority.').waitFor();
+    await page.getByText('node-1 waits for a majority').waitFor();
     await press('Stop node-1');
     await page.getByText('Node-1 is the last that runs.').waitFor();
     await press('Heal node-2');
     await press('Heal node-3');
-    await page.getByText('All 3 nodes are alive').waitFor();
+    await page.getByText('All 3 nodes are in service').waitFor();
     await moreWritten();
 
     // The page has talked to this node so far.
     await press('Pause node-1');
     await page.getByText('As node-2 sees it.').waitFor();
-    await page.getByText('2 of 3 nodes are alive').waitFor();
+    await page.getByText('2 of 3 nodes are in service').waitFor();
     await moreWritten();
     await press('Heal node-1');
     await page.getByText('Each memory is on 3 disks.').waitFor();

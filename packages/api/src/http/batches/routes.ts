@@ -45,7 +45,7 @@ const weightOf = (bytes: number): number => (bytes <= 1_024 ? bytes / 5 : bytes)
 export const permissions: RoutePermissions = { storeBatch: 'write' };
 
 export function routes(server: HttpServer, context: RouteContext): void {
-  const { memoryFor, membership, metrics, limits, validators } = context;
+  const { memoryFor, metrics, limits, validators } = context;
   const isDraft = validators.validate(ref(DraftSchema), 'body');
 
   async function fieldsOf(request: FastifyRequest, results: readonly BatchResult[]): Promise<Fields[]> {
@@ -73,7 +73,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
       }
       return results;
     };
-    const results = await new KeyOrder(membership).store(items, options.idempotencyKey !== undefined, storeInGroups);
+    const results = await new KeyOrder().store(items, storeInGroups);
     const fields = await fieldsOf(request, results);
     if (results.length > 0 && results.every((result) => result.outcome === 'refused' && result.error === notAdmitted))
       throw notAdmitted;
@@ -96,7 +96,7 @@ export function routes(server: HttpServer, context: RouteContext): void {
     const answers = pipelined(lines, async (group) => {
       // A long line takes several turns to check, in which the next group must not overtake it.
       checked = checked.then(() => checkLines(group, isDraft, space, limits.lineBytesMax));
-      return { group, fields: await fieldsOf(request, await order.store(await checked, false, writer.store)) };
+      return { group, fields: await fieldsOf(request, await order.store(await checked, writer.store)) };
     });
     try {
       for await (const { group, fields } of answers) {

@@ -1,5 +1,5 @@
 import { Type } from 'typebox';
-import { Durability, Id, SearchableCharacters } from '../memories/schemas.js';
+import { Durability, Id } from '../memories/schemas.js';
 import { ErrorDetail, oneOf, ref, SessionToken, Space, Time } from '../schemas.js';
 
 const batchFields = {
@@ -8,7 +8,6 @@ const batchFields = {
   memory_space: Type.Optional(Space),
   stored_at: Type.Optional(Time('When the node accepted it.')),
   durability: Type.Optional(ref(Durability)),
-  searchable_characters: SearchableCharacters,
   error: Type.Optional(ErrorDetail),
 };
 

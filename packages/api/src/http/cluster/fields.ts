@@ -1,19 +1,26 @@
 /** Converts the state of the cluster to JSON. */
-import type { ClusterEvent, Membership, MemberView } from '@engram/cluster/internal/membership';
+import {
+  countsOfCluster,
+  type ClusterEvent,
+  type Membership,
+  type MemberView,
+} from '@engram/cluster/internal/membership';
 import { placementOf, type PlacementView } from '@engram/cluster/internal/node';
 import type { DiscoveryHealth, SourceHealth } from '@engram/discovery';
 import type { SpaceList } from '@engram/engine';
+import type { Account } from '@engram/engine/internal/node';
 import type { SpaceSummary } from '@engram/memory';
 import type { Static } from 'typebox';
 import { httpOf } from '../../health/advertised-addresses.js';
 import { nodeRolesOf, rosterStateOf, type RosterState } from '../../health/cluster-admin.js';
 import { clusterProblems, clusterWarnings } from '../../health/conditions.js';
-import { clusterSummaryOf } from '../../health/node-health.js';
+import { underReplicatedIn } from '../../health/node-health.js';
 import { nodesWithoutRoom } from '../../health/room.js';
 import { filterInTurns } from '../long-lists.js';
 import { formatTimestamp } from '@engram/common/rfc3339';
 import type { ClusterSummary } from './schemas.js';
 import type * as schemas from './schemas.js';
+import { serviceFields, type Asker, type ShownNode } from './service.js';
 
 const spacesPrintedMax = 1_000;
 
@@ -86,19 +93,20 @@ export function membersFields(membership: Membership, placement: PlacementView):
   return { mode: membership.mode, ...nameOf(membership), members: nodesFields(membership, placement) };
 }
 
-export function clusterSummaryFields(membership: Membership, placement: PlacementView): Static<typeof ClusterSummary> {
-  const { status, quorum, underReplicated, totalNodes, aliveNodes, suspectNodes, deadNodes } = clusterSummaryOf(
-    membership,
-    placement,
-  );
+export function clusterSummaryFields(
+  account: Account,
+  membership: Membership,
+  placement: PlacementView,
+): Static<typeof ClusterSummary> {
+  const { totalNodes, aliveNodes, suspectNodes, deadNodes } = countsOfCluster(membership);
   const withoutRoom = [...nodesWithoutRoom(membership)].map(([node, { reason }]) => ({ node, reason }));
   return {
     ...nameOf(membership),
     ...belongingOf(membership),
-    status,
-    quorum,
+    status: account.clusterStatus,
+    quorum: account.hasQuorum,
     ...coordinatorFields(placement),
-    under_replicated: underReplicated,
+    under_replicated: underReplicatedIn(placement),
     ...(withoutRoom.length > 0 && { without_room: withoutRoom }),
     total_nodes: totalNodes,
     alive_nodes: aliveNodes,
@@ -114,16 +122,19 @@ export function coordinatorFields({ coordinator }: PlacementView): Pick<Static<t
 }
 
 export function clusterHealthFields(
-  membership: Membership,
-  placement: PlacementView,
+  account: Account,
+  shown: ShownNode,
+  asker: Asker,
   nowMs: number,
 ): Static<typeof schemas.ClusterHealth> {
+  const { membership, placement } = shown;
   const { formats } = placement;
   const problems = clusterProblems(membership);
   const warnings = clusterWarnings(membership, placement);
   return {
     mode: membership.mode,
-    ...clusterSummaryFields(membership, placement),
+    ...clusterSummaryFields(account, membership, placement),
+    service: serviceFields(account, shown, asker),
     ...(problems.length > 0 && { problems }),
     ...(warnings.length > 0 && { warnings }),
     ...(formats && {

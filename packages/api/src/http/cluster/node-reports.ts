@@ -5,7 +5,6 @@ import type { OpenedNode } from '@engram/engine/internal/open-node';
 import type { NodeId } from '@engram/kernel';
 import { backgroundClock, within } from '@engram/kernel/internal/node';
 import type { Static } from 'typebox';
-import { nodeHealthOf } from '../../health/node-health.js';
 import type * as schemas from './schemas.js';
 
 type NodeReport = Static<typeof schemas.NodeReport>;
@@ -45,7 +44,9 @@ export class NodeReports {
   }
 
   async #own(): Promise<NodeReport> {
-    const { engine, membership, ram } = this.#node;
+    const { engine, membership, ram, accountant } = this.#node;
+    // A third node that hangs must not cost this one its report.
+    const { status } = await accountant.account(timeoutMs / 2);
     const { blocks, bfree, bavail } = await statfs(engine.dataDirectory);
     const used = blocks - bfree;
     const shares = ram?.status().readings.map(({ usedBytes, limitBytes }) => usedBytes / limitBytes) ?? [];
@@ -54,7 +55,7 @@ export class NodeReports {
       mayBeProvisional: () => false,
     });
     return {
-      health: nodeHealthOf(engine.health(), membership, this.#placement).status,
+      health: status,
       partitioned: isPartitioned,
       ...(used + bavail > 0 && { disk_used_pct: percent(used / (used + bavail)) }),
       ...(shares.length > 0 && { memory_used_pct: percent(Math.max(...shares)) }),

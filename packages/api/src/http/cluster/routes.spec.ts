@@ -74,8 +74,9 @@ describe('a node of a cluster', () => {
         cluster: 'test',
         cluster_id: 'the-cluster',
         state: 'joined',
-        status: 'critical',
+        status: 'healthy',
         quorum: true,
+        service: expect.objectContaining({ summary: 'Writes, gets and recalls work.' }),
         coordinator: { name: 'builtin' },
         under_replicated: 0,
         total_nodes: 5,
@@ -112,7 +113,7 @@ describe('a node of a cluster', () => {
     });
   });
 
-  test('counts peers in its status, and stays healthy when peers are not', async () => {
+  test('counts peers in its status, and stays healthy without peers that hold nothing', async () => {
     expect(await get(node, '/api/v1/system/status')).toMatchObject({
       body: { status: 'healthy', peers: { alive: 1, suspect: 1, dead: 1, left: 1 } },
     });
@@ -124,7 +125,7 @@ describe('a node of a cluster', () => {
           reasons: [],
           cluster: {
             cluster: 'test',
-            status: 'critical',
+            status: 'healthy',
             total_nodes: 5,
             alive_nodes: 2,
             suspect_nodes: 1,
@@ -174,7 +175,7 @@ describe('a node of a cluster', () => {
   test('that belongs to a cluster reports no majority before it has received the cluster map from one', async () => {
     const known = placement.known;
     placement.known = undefined;
-    const reasons = [expect.stringContaining('does not know the placement yet')];
+    const reasons = [expect.stringContaining('waits for a majority')];
     expect(await get(node, '/readyz')).toEqual({ status: 503, body: { ready: false, reasons } });
     for (const url of ['/health', '/api/v1/system/health'])
       expect(await get(node, url)).toMatchObject({
@@ -432,6 +433,9 @@ describe('a node that runs alone', () => {
       body: {
         mode: 'single',
         status: 'healthy',
+        service: expect.objectContaining({
+          after_loss: 'After the loss of this node, writes, gets and recalls would fail.',
+        }),
         quorum: true,
         under_replicated: 0,
         total_nodes: 1,

@@ -34,7 +34,17 @@ export const permissions: RoutePermissions = {
 
 export function routes(
   server: HttpServer,
-  { membership, memoryFor, effectiveConfig, engine, placement, access, nodeReports, wallClockMs }: RouteContext,
+  {
+    membership,
+    memoryFor,
+    effectiveConfig,
+    engine,
+    placement,
+    accountant,
+    access,
+    nodeReports,
+    wallClockMs,
+  }: RouteContext,
 ): void {
   for (const [url, operationId] of routesOf('members', 'clusterMembers')) {
     server.get(
@@ -82,11 +92,12 @@ export function routes(
           operationId,
           tags,
           summary: 'Get cluster health, as this node sees it',
-          description: `Always 200: the cluster’s health is in the answer, the node’s own at \`/health\`. ${alone}`,
+          description: `Always 200: the cluster’s health is in the answer, the node’s own at \`/health\`. The other nodes are asked what they serve, for at most two seconds. ${alone}`,
           response: { 200: ref(schemas.ClusterHealth) },
         },
       },
-      () => clusterHealthFields(membership, placement, wallClockMs()),
+      async ({ client }) =>
+        clusterHealthFields(await accountant.account(), { engine, membership, placement }, client, wallClockMs()),
     );
   }
 

@@ -2,6 +2,7 @@
 import { clusterEventTypes } from '@engram/cluster/internal/membership';
 import { Type } from 'typebox';
 import { oneOf, ref, Time } from '../schemas.js';
+import { Service } from './service.js';
 
 export const Coordinator = Type.Object(
   {
@@ -27,7 +28,7 @@ export const clusterHealthFields = {
   waiting_for: Type.Optional(Type.String({ description: 'While forming: what it waits for.' })),
   status: oneOf(
     ['healthy', 'degraded', 'critical'],
-    'At least 80 % of the nodes alive, at least 50 %, fewer. Also `critical` without a majority, and `degraded` while forming or under-replicated.',
+    '`critical` without a majority, or if calls are refused to spaces that have no policy of their own. `degraded` while any other call is not served, a replica or voter does not count, a node has a fault, or the cluster is forming.',
   ),
   quorum: Type.Boolean({
     description: 'Whether the responding node reaches a majority of the cluster. Writes need one.',
@@ -158,6 +159,7 @@ export const ClusterHealth = Type.Object(
   {
     mode,
     ...clusterHealthFields,
+    service: ref(Service),
     problems: Type.Optional(
       Type.Array(Type.String(), {
         description:

@@ -120,15 +120,8 @@ export const ListedMemory = Type.Object(
   { $id: 'ListedMemory', description: 'A memory in a list.' },
 );
 
-export const SearchableCharacters = Type.Optional(
-  Type.Integer({
-    description:
-      'Only from a node of 0.8.0, which cuts a long text: how many UTF-16 code units at its start a recall can find.',
-  }),
-);
-
 export const StoredMemory = Type.Object(
-  { ...memoryProperties, durability: ref(Durability), searchable_characters: SearchableCharacters },
+  { ...memoryProperties, durability: ref(Durability) },
   { $id: 'StoredMemory', description: 'The stored memory and its durability.' },
 );
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { mapOf } from '../../../test/fake-placement.js';
-import { unplaced } from '../server.js';
+import { unplaced } from '@engram/cluster/internal/node';
 import { partitionFields, placedSpaceFields, replicationFields } from './fields.js';
 
 const table = [

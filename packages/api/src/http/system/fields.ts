@@ -1,41 +1,55 @@
-import { peersOf, type Membership } from '@engram/cluster/internal/membership';
-import type { PlacementView } from '@engram/cluster/internal/node';
-import type { EngineStatus } from '@engram/engine/internal/node';
-import { durabilityOf, nodeHealthOf } from '../../health/node-health.js';
+import { peersOf } from '@engram/cluster/internal/membership';
+import type { Account } from '@engram/engine/internal/node';
+import type { SpaceId } from '@engram/kernel';
+import { durabilityOf } from '../../health/node-health.js';
 import { clusterSummaryFields } from '../cluster/fields.js';
+import { serviceFields, type Asker, type ShownNode } from '../cluster/service.js';
 import { formatTimestamp } from '@engram/common/rfc3339';
 import type { Wire } from '../types.js';
 
-export function healthFields(
-  status: EngineStatus,
-  membership: Membership,
-  placement: PlacementView,
-): Omit<Wire<'Health'>, 'warnings'> {
-  const { nodeId, version, uptimeMs } = status;
-  const health = nodeHealthOf(status.health, membership, placement);
+/** The list of `space/id` in the reason that `damageOf` of the engine gives. */
+const damagedMemories = /(?<=damaged on the disk of this node: )[^;]+/;
+
+/** A key learns only of the damaged memories in spaces that it may see. */
+export function reasonsFor({ reasons }: Pick<Account, 'reasons'>, asker: Asker): string[] {
+  if (!asker) return [...reasons];
+  const isVisible = (name: string): boolean => asker.may('describe') && asker.sees(name.split('/')[0] as SpaceId);
+  const visibleIn = (list: string): string => {
+    const names = list.split(', ').map((name) => (isVisible(name) ? name : '…'));
+    return [...new Set(names)].join(', ');
+  };
+  return reasons.map((reason) => reason.replace(damagedMemories, visibleIn));
+}
+
+export function healthFields(account: Account, node: ShownNode, asker: Asker): Omit<Wire<'Health'>, 'warnings'> {
+  const { engine, membership, placement } = node;
+  const { nodeId, version, uptimeMs } = engine.status();
   return {
-    status: health.status,
+    status: account.status,
     node: nodeId,
     version,
     uptime_ms: uptimeMs,
-    reasons: [...health.reasons],
-    ...(membership.mode === 'single' ? {} : { cluster: clusterSummaryFields(membership, placement) }),
+    reasons: reasonsFor(account, asker),
+    service: serviceFields(account, node, asker),
+    ...(membership.mode === 'single' ? {} : { cluster: clusterSummaryFields(account, membership, placement) }),
   };
 }
 
 export function statusFields(
-  status: EngineStatus,
-  membership: Membership,
-  placement: PlacementView,
+  account: Account,
+  node: ShownNode,
+  asker: Asker,
 ): Omit<Wire<'SystemStatus'>, 'warnings' | 'models'> {
+  const { engine, membership, placement } = node;
+  const status = engine.status();
   const { log, store } = status;
   const { ack, copies, copiesWanted } = durabilityOf(placement, membership);
-  const health = nodeHealthOf(status.health, membership, placement);
   return {
     node: status.nodeId,
     version: status.version,
-    status: health.status,
-    reasons: [...health.reasons],
+    status: account.status,
+    reasons: reasonsFor(account, asker),
+    service: serviceFields(account, node, asker),
     durability: { ack, copies, copies_wanted: copiesWanted },
     started_at: formatTimestamp(status.startedAtMs),
     uptime_ms: status.uptimeMs,

@@ -43,6 +43,7 @@ test('the node reports that it is alive, ready and healthy', async () => {
         version: '0.0.0-test',
         uptime_ms: expect.any(Number) as number,
         reasons: [],
+        service: expect.objectContaining({ writes: 'served', gets: 'served', recalls: 'served', limits: [] }),
         warnings: [],
       },
     });

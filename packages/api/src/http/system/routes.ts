@@ -1,7 +1,7 @@
 import { EngramError } from '@engram/kernel';
 import { Type } from 'typebox';
 import { clusterWarnings } from '../../health/conditions.js';
-import { needsRestart, readinessOf, readinessWithoutMajorityOf } from '../../health/node-health.js';
+import { needsRestart } from '../../health/node-health.js';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { rejectCrossOrigin } from '../cross-origin.js';
 import { ErrorAnswer, oneOf, ref } from '../schemas.js';
@@ -20,10 +20,9 @@ export const permissions: RoutePermissions = {
   shutdown: 'operate',
 };
 
-export function routes(
-  server: HttpServer,
-  { engine, membership, placement, metrics, warnings, models, onShutdownRequested, isStopping, keys }: RouteContext,
-): void {
+export function routes(server: HttpServer, context: RouteContext): void {
+  const { engine, membership, placement, accountant, metrics } = context;
+  const { warnings, models, onShutdownRequested, isStopping, keys } = context;
   const allWarnings = (): string[] => [...warnings(), ...clusterWarnings(membership, placement)];
 
   server.get(
@@ -56,7 +55,7 @@ export function routes(
         tags,
         summary: 'Check readiness',
         description:
-          'Ready means that the node can be sent requests. A write may still be refused: a full disk or the failover of another node leaves it ready. 503, with the reasons, while the node stops or has failed, and in a cluster before it belongs to one, whenever it does not reach a majority of it, and while it gets the replicas of a lost disk back.',
+          'Ready means that the node can be sent requests. A fault that all nodes share, such as a space whose ack level cannot be met, leaves it ready; `service` in the health report names those. 503, with the reasons, while the node stops or has failed, and in a cluster before it belongs to one, whenever it does not reach a majority of it, and while it gets the replicas of a lost disk back.',
         querystring: Type.Object({
           policy: Type.Optional(
             oneOf(
@@ -69,15 +68,11 @@ export function routes(
       },
     },
     ({ query }, reply) => {
-      const own = isStopping() ? { ready: false, reasons: ['the node is stopping'] } : engine.ready();
-      const { ready, reasons } =
-        query.policy === 'available'
-          ? readinessWithoutMajorityOf(own, engine.withoutPrimary?.obstacle, membership, placement)
-          : readinessOf(own, membership, placement);
+      const { ready, reasons } = accountant.readiness({ isStopping: isStopping(), policy: query.policy });
       const { filling } = placement;
       reply.code(ready ? 200 : 503);
       // Everybody may ask this, and where keys are wanted the reasons are nobody's business.
-      return { ready, reasons: keys ? [] : reasons, ...(filling && { replicas_filling: filling.replicas }) };
+      return { ready, reasons: keys ? [] : [...reasons], ...(filling && { replicas_filling: filling.replicas }) };
     },
   );
 
@@ -97,8 +92,8 @@ export function routes(
           response: { 200: ref(schemas.Health), 503: ref(schemas.Health) },
         },
       },
-      (_request, reply) => {
-        const health = healthFields(engine.status(), membership, placement);
+      async (request, reply) => {
+        const health = healthFields(await accountant.account(), context, request.client);
         reply.code(health.status === 'failed' || health.status === 'no_quorum' ? 503 : 200);
         return { ...health, warnings: allWarnings() };
       },
@@ -115,8 +110,8 @@ export function routes(
         response: { 200: ref(schemas.SystemStatus) },
       },
     },
-    () => ({
-      ...statusFields(engine.status(), membership, placement),
+    async (request) => ({
+      ...statusFields(await accountant.account(), context, request.client),
       warnings: allWarnings(),
       models: [...models()],
     }),

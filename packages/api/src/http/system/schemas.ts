@@ -1,18 +1,20 @@
 import { ackLevels } from '@engram/memory';
 import { Type } from 'typebox';
 import { ClusterSummary } from '../cluster/schemas.js';
+import { Service } from '../cluster/service.js';
 import { oneOf, ref, Time } from '../schemas.js';
 
 export const Health = Type.Object(
   {
     status: oneOf(
       ['healthy', 'degraded', 'no_quorum', 'failed'],
-      '`failed` acknowledges no writes until a restart, `no_quorum` none until it reaches a majority again. `degraded` lacks something that `reasons` names: disk space, a cluster, or replicas.',
+      '`failed` acknowledges no writes until a restart, `no_quorum` none until it reaches a majority again. `degraded` lacks something that `reasons` names: disk space, a cluster, replicas, or the service of a space.',
     ),
     node: Type.String(),
     version: Type.String(),
     uptime_ms: Type.Integer(),
     reasons: Type.Array(Type.String(), { description: 'Why the node is not healthy.' }),
+    service: ref(Service),
     warnings: Type.Array(Type.String(), {
       description:
         'Problems that do not affect health: insecure settings, expiring or rejected certificates, models that are not ready, and the warnings of the cluster.',
@@ -37,6 +39,7 @@ export const SystemStatus = Type.Object(
     version: Type.String(),
     status: oneOf(['healthy', 'degraded', 'no_quorum', 'failed'], 'As in the health report.'),
     reasons: Type.Array(Type.String()),
+    service: ref(Service),
     warnings: Type.Array(Type.String(), { description: 'As in the health report.' }),
     durability: Type.Object(
       {
@@ -89,4 +92,4 @@ export const SystemStatus = Type.Object(
   { $id: 'SystemStatus', description: 'The node at a glance.' },
 );
 
-export const systemSchemas = [ClusterSummary, Health, Readiness, SystemStatus] as const;
+export const systemSchemas = [ClusterSummary, Service, Health, Readiness, SystemStatus] as const;

@@ -62,7 +62,12 @@ async function capture(cli: Cli, options: CaptureOptions): Promise<number> {
   const report = await readFile(logFile, 'utf8');
   // A conversation may end before its first request.
   if (report.includes(`: ${nothingToStore}: `)) return exitCodes.ok;
-  print(cli.stderr, `the conversation in ${file} was not stored in full:\n${report}`);
+  if (report === '')
+    print(
+      cli.stderr,
+      `the conversation in ${file} may not be stored in full, and ${logFile} does not say why; if the disk is full, make room and run \`engram import\` with that conversation`,
+    );
+  else print(cli.stderr, `the conversation in ${file} was not stored in full:\n${report}`);
   return exitCodes.failed;
 }
 

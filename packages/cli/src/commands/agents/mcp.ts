@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import type { Command } from 'commander';
-import { parseSpaceId } from '@engram/kernel';
+import { EngramError, parseSpaceId } from '@engram/kernel';
 import { anywhere, type ModelNames } from '@engram/api/models/model-names';
 import { settingNames, type Settings } from '../../agents/noted-models.js';
 import type { Cli } from '../cli.js';
@@ -80,7 +80,16 @@ export function mcpCommand(program: Command, cli: Cli): void {
           ...(url === undefined && { settings: await nodeSettings(cli.env) }),
           log,
           signal: cli.interrupted,
+          outputLost: cli.stdout.lost,
         });
+        if (cli.stdout.lost?.aborted)
+          throw new EngramError(
+            'unavailable',
+            'the client no longer reads the responses, so further calls were not run',
+            {
+              hint: 'Keep standard output open until all calls have their responses.',
+            },
+          );
       },
     );
 }

@@ -10,6 +10,7 @@ import { withClient, withRemoteOptions } from '../connection/remote.js';
 import type { RemoteOptions } from '@engram/common/remote-options';
 import { splitCommands } from './split.js';
 import { healthWord, oneLine, renderTable } from '@engram/common/tables';
+import { serviceLines } from './service-lines.js';
 
 /** How long `init` waits until the new cluster accepts writes. Usually that takes a few round trips and syncs. */
 const formingMs = 30_000;
@@ -85,6 +86,7 @@ function renderHealth(
     status,
     quorum,
     coordinator,
+    service,
     under_replicated,
     without_room = [],
     problems = [],
@@ -134,6 +136,7 @@ function renderHealth(
         : coordinator.problem === undefined
           ? [`coordinator: ${coordinator.name}, which answers`]
           : [`coordinator: ${coordinator.problem}`, 'without it this node takes no writes']),
+    ...serviceLines(service),
     ...problems,
     ...without_room.map(({ node, reason }) => `${node} has no room: ${reason}`),
     ...(under_replicated > 0

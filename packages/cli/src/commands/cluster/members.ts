@@ -32,7 +32,7 @@ export async function members(cli: Cli, client: ApiClient, options: MembersOptio
     before = shown;
     if (options.watch !== true) return;
     await cli.pause(watchEveryMs, cli.interrupted);
-    if (cli.interrupted.aborted) return;
+    if (cli.interrupted.aborted || cli.stdout.lost?.aborted) return;
   }
 }
 

@@ -5,6 +5,7 @@ import type { ApiClient, SystemStatus } from '@engram/api/client/api-client';
 import { exitCodes, jsonText, print } from '@engram/common/terminal';
 import type { Cli } from '../cli.js';
 import { forPeople } from '../output/hints.js';
+import { serviceLines } from './service-lines.js';
 import { withClient, withRemoteOptions } from '../connection/remote.js';
 import type { RemoteOptions } from '@engram/common/remote-options';
 import { healthWord, readableBytes, readableDuration, renderTable } from '@engram/common/tables';
@@ -31,7 +32,7 @@ export async function status(cli: Cli, client: ApiClient, options: StatusOptions
     const code = await showOnce(cli, client, options);
     if (options.watch !== true) return code;
     await cli.pause(watchEveryMs, cli.interrupted);
-    if (cli.interrupted.aborted) return code;
+    if (cli.interrupted.aborted || cli.stdout.lost?.aborted) return code;
   }
 }
 
@@ -94,6 +95,7 @@ function renderStatus(cli: Cli, shown: SystemStatus): string {
         `${role}: ${name}, ${state}${without > 0 ? `; memories without a vector: ${without}` : ''}`,
     ),
     ...reasons.map((reason) => `because: ${forPeople(reason)}`),
+    ...serviceLines(shown.service),
     ...warnings.map((warning) => `warning: ${warning}`),
     'other nodes',
     `alive: ${peers.alive}`,
@@ -103,8 +105,10 @@ function renderStatus(cli: Cli, shown: SystemStatus): string {
   ].join('\n');
 }
 
-function durabilityWords({ status, log, durability }: SystemStatus): string {
-  if (log.state !== 'accepting' || status === 'no_quorum' || durability.copies === 0) return 'no new writes';
+function durabilityWords({ status, log, durability, service }: SystemStatus): string {
+  const takesNone = log.state !== 'accepting' || status === 'no_quorum' || durability.copies === 0;
+  // Other nodes may take the writes that this one forwards. A node of 0.9.0 does not say so.
+  if (takesNone && service?.writes !== 'served') return 'no new writes';
   const { ack, copies, copies_wanted: wanted } = durability;
   const count = copies === wanted ? String(copies) : `${copies} of ${wanted}`;
   return `${ack}, ${count} ${wanted === 1 ? 'copy' : 'copies'}`;

@@ -21,13 +21,13 @@ export interface UpgradeCheck {
 }
 
 const fromOlder =
-  'only 0.8.0 rolls to this release, so upgrade to 0.8.0 first, as its manual says, or stop all nodes and start this release on each';
+  'only 0.9.0 rolls to this release, so upgrade to 0.9.0 first, as its manual says, or stop all nodes and start this release on each';
 
 export function upgradeCommand(program: Command, cli: Cli, exit: (code: number) => void): void {
   const upgrade = program.command('upgrade').description('prepare an upgrade of a cluster, and finish it');
   withRemoteOptions(upgrade.command('check'))
     .description('check whether the cluster is ready for a rolling upgrade; exits 3 if not')
-    .addOption(new Option('--to <version>', 'the version to upgrade to, such as 0.9.0').makeOptionMandatory())
+    .addOption(new Option('--to <version>', 'the version to upgrade to, such as 0.10.0').makeOptionMandatory())
     .action((options: CheckOptions) =>
       withClient(cli, { ...options, acceptsOlderNodes: true }, async (client) => {
         const checks = upgradeChecks(await client.clusterHealth(), options.to);
@@ -61,7 +61,7 @@ export async function finalizeUpgrade(cli: Cli, client: ApiClient, { json }: Rem
 /** @throws UsageError for a text that is no version */
 export function upgradeChecks(health: ClusterHealth, to: string): readonly UpgradeCheck[] {
   const target = parts(to);
-  if (target === undefined) throw new UsageError(`${to} is not a version`, 'Write it like 0.9.0.');
+  if (target === undefined) throw new UsageError(`${to} is not a version`, 'Write it like 0.10.0.');
   const { nodes, quorum, format, under_replicated: lacking, dead_nodes: dead, suspect_nodes: suspect } = health;
   const check = (what: string, problem: string | false): UpgradeCheck => ({ what, ...(problem && { problem }) });
   const older = nodes.filter(({ version }) => incompatibleRelease(version ?? '') !== undefined);

@@ -24,12 +24,12 @@ const root = (version: string) => ({ '/': { name: 'engram', version } });
 const noSpaces = { '/api/v1/spaces': { spaces: [], partial: false, missing: [] } };
 
 test.each(['status', 'export', 'cluster health', 'store tea', 'forget a', 'upgrade finalize'])(
-  '`%s` refuses a node of 0.7.0 before it asks anything else, and names the way out',
+  '`%s` refuses a node of 0.8.0 before it asks anything else, and names the way out',
   async (command) => {
-    const { asked, engram } = await nodeWith(root('0.7.0'));
+    const { asked, engram } = await nodeWith(root('0.8.0'));
     const { code, out, err } = await engram(command);
     expect([code, out, asked]).toEqual([1, '', ['GET /']]);
-    expect(err).toMatch(/runs 0\.7\.0.*before 0\.8\.0[^]*own release/);
+    expect(err).toMatch(/runs 0\.8\.0.*before 0\.9\.0[^]*own release/);
   },
 );
 
@@ -38,7 +38,7 @@ test.each([{}, { '/': 'dropped' }])('an older node whose root is %j is recognize
   expect(await engram('export')).toMatchObject({ code: 1, out: '', err: expect.stringContaining('runs 0.1.0') });
 });
 
-test.each([root('0.8.0'), root('0.10.0'), { '/': 'the page of a proxy' }, { '/': 'dropped' }, {}])(
+test.each([root('0.9.0'), root('0.11.0'), { '/': 'the page of a proxy' }, { '/': 'dropped' }, {}])(
   'a command goes ahead if the root is %j',
   async (responses) => {
     const { asked, engram } = await nodeWith({ ...responses, ...noSpaces, '/api/v1/cluster/conflicts': { total: 0 } });
@@ -48,9 +48,9 @@ test.each([root('0.8.0'), root('0.10.0'), { '/': 'the page of a proxy' }, { '/':
 );
 
 test('`upgrade check` asks an older node too', async () => {
-  const nodes = ['one', 'two'].map((id) => ({ id, version: '0.7.0' }));
-  const { engram } = await nodeWith({ ...root('0.7.0'), '/api/v1/cluster/health': { nodes } });
-  const { code, out } = await engram('upgrade check --to 0.9.0 --json');
+  const nodes = ['one', 'two'].map((id) => ({ id, version: '0.8.0' }));
+  const { engram } = await nodeWith({ ...root('0.8.0'), '/api/v1/cluster/health': { nodes } });
+  const { code, out } = await engram('upgrade check --to 0.10.0 --json');
   expect([code, JSON.parse(out).ready]).toEqual([3, false]);
-  expect(out).toContain('only 0.8.0 rolls to this release');
+  expect(out).toContain('only 0.9.0 rolls to this release');
 });

@@ -1,7 +1,7 @@
 import { EngramError } from '@engram/kernel';
 import { describeValue } from '@engram/kernel/internal/core';
 import { CommanderError } from 'commander';
-import { exitCodes, harmless, Interrupted, jsonText, print } from '@engram/common/terminal';
+import { exitCodes, harmless, Interrupted, jsonText, OutputLost, print } from '@engram/common/terminal';
 import type { Cli } from '../cli.js';
 import { hintForPeople } from './hints.js';
 
@@ -28,6 +28,8 @@ export function reportFailure(cli: Cli, error: unknown, asJson: boolean): number
     else print(cli.stderr, harmless(`error: ${error.message}\n${hintLines(error)}`));
     return isMiscall(error) ? exitCodes.usage : exitCodes.failed;
   }
+  // A reader has seen enough. The program reports any other cause when the command has ended.
+  if (error instanceof OutputLost) return exitCodes.ok;
   if (error instanceof Interrupted) {
     print(cli.stderr, 'interrupted');
     return exitCodes.interrupted;

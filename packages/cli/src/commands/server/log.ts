@@ -1,10 +1,8 @@
-import { destination, pino, type Logger } from 'pino';
+import { droppedLinesMessage, processLogOutput } from '@engram/kernel/internal/node';
+import { pino, type Logger } from 'pino';
 import type { Config } from '../../config/index.js';
 
-/**
- * The log of the process, on standard error, because standard output is for results. Writes synchronously, so that
- * the last lines before an exit are not lost in a buffer.
- */
+/** The log of the process, on standard error, because standard output is for results. */
 export async function createLog(
   { level, format }: Config['log'],
   { onTerminal, colours }: { readonly onTerminal: boolean; readonly colours: boolean },
@@ -15,8 +13,15 @@ export async function createLog(
     timestamp: () => `,"time":"${new Date().toISOString()}"`,
     formatters: { level: (label: string) => ({ level: label }) },
   };
-  const pretty = format === 'pretty' || (format === 'auto' && onTerminal);
-  if (!pretty) return pino(options, destination({ dest: 2, sync: true }));
-  const { PinoPretty } = await import('pino-pretty');
-  return pino(options, PinoPretty({ destination: 2, sync: true, colorize: colours, translateTime: 'SYS:HH:MM:ss.l' }));
+  const isPretty = format === 'pretty' || (format === 'auto' && onTerminal);
+  const render = isPretty ? await prettifier(colours) : (line: string) => line;
+  const output = processLogOutput();
+  const log = pino(options, { write: (line) => output.write(render(line)) });
+  output.onResumed = (dropped) => log.warn({ dropped }, droppedLinesMessage);
+  return log;
+}
+
+async function prettifier(colours: boolean): Promise<(line: string) => string> {
+  const { prettyFactory } = await import('pino-pretty');
+  return prettyFactory({ colorize: colours, translateTime: 'SYS:HH:MM:ss.l' });
 }

@@ -623,6 +623,16 @@ export class Engine {
     return { ready: status !== 'failed' && this.#admission.blockedReason === undefined, reasons };
   }
 
+  /** Why the node takes no stores. @internal */
+  obstacles(): ReturnType<WriteAdmission['obstacles']> {
+    return this.#admission.obstacles();
+  }
+
+  /** The number of partitions. @internal */
+  get partitions(): number {
+    return this.#partitions.all().length;
+  }
+
   /** The current state, for status pages and metrics. */
   status(): EngineStatus {
     const { spaces, memories, bytes } = this.spaceDirectory.totals;

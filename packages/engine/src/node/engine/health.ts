@@ -26,11 +26,12 @@ export function healthOf(
       : []),
   ];
   if (failed.length > 0) return { status: 'failed', reasons: failed };
+  const lacking = log.isOutOfDescriptors ? 'a descriptor' : 'space';
   const degraded = [
     ...(held === undefined ? [] : [held]),
     ...(fullRam === undefined ? [] : [fullRam]),
     ...(fullDisk === undefined || log.state === 'full' ? [] : [fullDisk]),
-    ...(log.state === 'full' ? [`${log.reason ?? 'the disk is full'}; writes resume when space returns`] : []),
+    ...(log.state === 'full' ? [`${log.reason ?? 'the disk is full'}; writes resume when ${lacking} returns`] : []),
     ...(store.state === 'stalled'
       ? [`the store cannot commit: ${store.reason}; acknowledged writes are safe in the log`]
       : []),

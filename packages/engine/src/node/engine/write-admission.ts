@@ -1,3 +1,4 @@
+import { diskIsFull, diskIsLow, lacksDescriptors, type PlacementView } from '@engram/cluster/internal/node';
 import { EngramError } from '@engram/kernel';
 import type { MemoryStore } from '@engram/memory';
 import type { LogStatus, WriteAheadLog } from '@engram/replication';
@@ -59,6 +60,18 @@ export class WriteAdmission {
       store.indexes.fullReason,
       this.#disk.fullReason,
     );
+  }
+
+  /** Why this node takes no stores for now or for good, as clauses about it. */
+  obstacles(): { readonly disk: PlacementView['lackOfRoom']; readonly ram: string | undefined } {
+    const ram = this.#store.indexes.fullReason === undefined ? undefined : 'its RAM is full';
+    const { state: log, isOutOfDescriptors } = this.#log.status();
+    const store = this.#store.status().state;
+    if (this.#failure !== undefined || log === 'failed' || store === 'failed')
+      return { ram, disk: { reason: 'its log or store has failed', cannotWrite: true } };
+    if (isOutOfDescriptors) return { ram, disk: { reason: lacksDescriptors, cannotWrite: true } };
+    if (log === 'full' || store === 'stalled') return { ram, disk: { reason: diskIsFull, cannotWrite: true } };
+    return { ram, disk: this.#disk.fullReason === undefined ? undefined : { reason: diskIsLow, cannotWrite: false } };
   }
 
   /** For operators, a log that takes no stores is full, although it has room for forgets. */

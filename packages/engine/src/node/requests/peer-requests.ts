@@ -89,6 +89,8 @@ const largeRequestBytes = 64 * 1024;
 /** The most bytes of large requests that may wait for the answers of one node. */
 const largeRequestBytesMax = 128 * 1024 * 1024;
 
+type CallOutcome = Awaited<ReturnType<NonNullable<ReturnType<RequestStreams['to']>>['call']>>;
+
 interface Terms {
   readonly method: string;
   readonly request: Buffer;
@@ -158,6 +160,12 @@ export class PeerRequests {
     const terms = { method: method.name, request: bytes, safe, idempotent };
     const answer = await this.#send(isLarge ? this.#large : this.#small, to, terms, call);
     return decodeMessage(method.responseType, answer, `the answer of ${method.name}`);
+  }
+
+  /** Makes a call of this node on the stream that its clients' small requests take, so it fails where they would. @internal */
+  async probe(to: NodeId, method: string, timeoutMs: number): Promise<CallOutcome | undefined> {
+    if (this.#closed !== undefined) return undefined;
+    return this.#small.to(to)?.call({ method, request: Buffer.alloc(0), metadata: new Map(), timeoutMs });
   }
 
   async #send(

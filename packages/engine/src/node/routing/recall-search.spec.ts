@@ -15,8 +15,7 @@ const found = (partitions: readonly number[]) => ({
 });
 
 /** @param ask Returns how the answer of a node differs from a complete one. */
-async function recall(ask: Ask, more: Partial<RecallTask> = {}) {
-  const clock = new ManualClock();
+async function recall(ask: Ask, more: Partial<RecallTask> = {}, clock = new ManualClock()) {
   const table = [['one', 'two'], ['one', 'three'], ['four']].map(([primary, ...followers]) => ({ primary, followers }));
   const recalling = new RecallSearch(clock).recall({
     request: { spaces: '*', cue: { text: 'tea', embedding: Float32Array.of(1) }, limit: 9 },
@@ -109,4 +108,34 @@ test('concurrent recalls all go to the primary, although its follower is idle', 
   const recalling = Promise.all([search.recall(task), search.recall(task), search.recall(task)]);
   while (!(await Promise.race([recalling, nextTurn()]))) clock.advance(1);
   expect(asked).toEqual(['one', 'one', 'one']);
+});
+
+test('a node that is asked again for its patterns gets only the time that is left', async () => {
+  const clock = new ManualClock();
+  const timesLeft: number[] = [];
+  const ask = async (node: string, _partitions, _request, leftMs: number) => {
+    if (node === 'two') return found([1]);
+    timesLeft.push(leftMs);
+    clock.advance(300);
+    // The hit of the other node displaces one of these.
+    return found([0, 2, 3]);
+  };
+  const table = ['one', 'two'].map((primary) => ({ primary, followers: [] }));
+  const request = { spaces: '*', cue: { text: 'tea' }, limit: 3, patterns: true };
+  const partitionOf = (space: string) => Number(space === '1');
+  await recall(() => ({}), { ask, request, map: { table }, partitions: [0, 1], partitionOf }, clock);
+  expect(timesLeft).toHaveLength(2);
+  expect(timesLeft[1]).toBeLessThanOrEqual(700);
+});
+
+test('an early answer keeps the limit, and names what it lacks', async () => {
+  const early: object[] = [];
+  const request = { spaces: '*', cue: { text: 'tea' }, limit: 1 };
+  const onImproved = (answer: object) => early.push(answer);
+  await recall((node) => (node === 'four' ? new Promise(() => {}) : {}), { request, onImproved });
+  expect(early.at(-1)).toMatchObject({
+    memories: [{ memory: { space: '1' } }],
+    partial: true,
+    missing: [{ partition: 2, reason: expect.stringContaining('has not responded yet') }],
+  });
 });

@@ -356,17 +356,6 @@ export class RequestContext {
     );
   }
 
-  /** The same for a read that may have to be current. A primary of 0.8.0 answers without its lease, and says so. */
-  readingCurrent(terms: Terms, deadlineMs: number, staleReason: string | undefined): ForwardedCall {
-    const call = this.reading(deadlineMs, staleReason, terms.consistency);
-    const onAnswer: ForwardedCall['onAnswer'] = (header) => {
-      const reason = header(partialHeader);
-      if (reason !== undefined && this.mustBeCurrent(terms)) throw notCurrent(terms.space, reason);
-      call.onAnswer?.(header);
-    };
-    return { ...call, onAnswer };
-  }
-
   /** The session token is not forwarded, because a write does not depend on earlier writes of the client. */
   writing(deadlineMs: number, idempotent: boolean, isProvisional = false): ForwardedCall {
     return this.#call(

@@ -43,8 +43,6 @@ async function cluster(partitionPolicy?: 'available' | 'majority') {
     isConfirmed: true,
     lacking: 1,
     remainingMs: Infinity,
-    /** Whether a node answers a forwarded read as 0.8.0 does: also without its lease, with a mark. */
-    answersStale: false,
     /** Runs while a request waits for the next map. */
     meanwhile: (): unknown => undefined,
     missingNodes: [] as string[],
@@ -68,7 +66,6 @@ async function cluster(partitionPolicy?: 'available' | 'majority') {
     const ofNode: Headers = {
       [peerHeaders.forwardedBy]: to === 'one' ? 'two' : 'one',
       [peerHeaders.cluster]: clusterId,
-      ...(state.answersStale && any),
     };
     const answered: Headers = {};
     const calls = memoryCalls({
@@ -136,13 +133,9 @@ describe('a read', () => {
     expect((await at('two').recall({ ...cue, spaces: [notes] })).partial).toBe(true);
   });
 
-  test.each([
-    ['one', false],
-    ['two', false],
-    ['two', true],
-  ] as const)('at %s waits until the primary has its lease; it answers like 0.8.0: %s', async (name, answersStale) => {
+  test.each(['one', 'two'] as const)('at %s waits until the primary has its lease', async (name) => {
     const { at, one, state } = await cluster();
-    [state.answersStale, state.lacking] = [answersStale, undefined];
+    state.lacking = undefined;
     for (const read of currentReads) {
       let waits = 0;
       one.replicas.isPrimary = false;

@@ -79,7 +79,7 @@ export class RoutedOperations extends RequestContext implements MemoryOperations
     return this.read(terms, {
       local: () => engine.get(space, id),
       remote: async (node, deadlineMs, staleReason) => {
-        const call = this.readingCurrent(terms, deadlineMs, staleReason);
+        const call = this.reading(deadlineMs, staleReason);
         return memoryOf((await requests.forward(node, 'get', { memorySpace: space, id }, call)).memory);
       },
     });
@@ -110,7 +110,7 @@ export class RoutedOperations extends RequestContext implements MemoryOperations
             whenBefore,
             ...values,
           },
-          this.readingCurrent(terms, deadlineMs, staleReason),
+          this.reading(deadlineMs, staleReason, consistency),
         );
         return {
           memories: memories.map(memoryOf),
@@ -146,7 +146,7 @@ export class RoutedOperations extends RequestContext implements MemoryOperations
     return this.read(terms, {
       local: () => engine.space(space),
       remote: async (node, deadlineMs, staleReason) => {
-        const call = this.readingCurrent(terms, deadlineMs, staleReason);
+        const call = this.reading(deadlineMs, staleReason);
         return spaceSummaryOf((await requests.forward(node, 'getSpace', { memorySpace: space }, call)).space);
       },
     });

@@ -281,11 +281,13 @@ export async function write<Result>(
   };
   if (withoutPrimary === undefined || ways.provisional === undefined) return context.run(terms, ordinary);
   const { attempted } = terms;
+  const takeHere = (): Promise<Result> =>
+    syncedInTime(context, ways.provisional!(withoutPrimary), Math.max(budgetMs, briefWaitMs));
   if (
     attempted === undefined &&
     ((isHandedIn(context) && !router.cluster.leads(partition)) || goesWithoutPrimary(engine, space, options))
   )
-    return ways.provisional(withoutPrimary);
+    return takeHere();
   const accepts = withoutPrimary.accepts(space);
   const hasReplica = router.hasReplica(partition);
   if (!context.mayForward || (hasReplica && !accepts)) return context.run(terms, ordinary);
@@ -302,7 +304,7 @@ export async function write<Result>(
     return await context.run(terms, ordinary, hasQuorum && !accepts ? budgetMs : waitMs);
   } catch (error) {
     if (!isWithoutPrimary(error)) throw error;
-    return provisionally(context, space, ways, withoutPrimary, error, endsAtMs);
+    return provisionally(context, space, { ...ways, provisional: takeHere }, withoutPrimary, error, endsAtMs);
   }
 }
 
@@ -341,6 +343,19 @@ async function provisionally<Result>(
   return ways.provisional!(withoutPrimary).catch((refusal: unknown) => {
     throw isIndeterminate(error) ? error : refusal;
   });
+}
+
+/** A provisional write waits only for the disk of this node, which may hang. */
+async function syncedInTime<Result>(context: RequestContext, write: Promise<Result>, ms: number): Promise<Result> {
+  if (await context.parts.router.endsWithin(ms, write)) return write;
+  throw new EngramError(
+    'deadline_exceeded',
+    `The disk of this node did not sync the write within ${Math.ceil(ms)} ms.`,
+    {
+      hint: 'It may still be stored. Repeat it with the same id or idempotency key, through another node.',
+      details: { indeterminate: true },
+    },
+  );
 }
 
 /** Whether a node that reaches no primary has sent the write. */

@@ -2,6 +2,7 @@
 import { minorityModeHint } from '@engram/cluster/internal/node';
 import { EngramError, nowMs, type Clock, type NodeId, type Random, type SpaceId } from '@engram/kernel';
 import { isNodeId } from '@engram/kernel/internal/core';
+import { within } from '@engram/kernel/internal/node';
 import { sleep, systemClock } from '@engram/kernel/node';
 import type { ClusterMap } from '@engram/placement';
 import { replicasOf } from '@engram/placement/internal/core';
@@ -151,6 +152,11 @@ export class Router {
     const epochOf = (partition: number): number | undefined => this.cluster.map()?.table[partition]?.epoch;
     this.held = new HeldWrites(() => this.nowMs(), epochOf);
     this.#heldReads = new HeldWrites(() => this.nowMs(), epochOf);
+  }
+
+  /** Whether `work` has ended within `ms`. A rejection is passed on. */
+  endsWithin(ms: number, work: Promise<unknown>): Promise<boolean> {
+    return within(ms, work, this.#clock);
   }
 
   /** Current time in milliseconds, on the clock that times the requests. */

@@ -55,6 +55,12 @@ export interface GetClusterHealthResponse {
   problems: string[];
   /** What deserves a look and does not affect the status. */
   warnings: string[];
+  /** What writes, gets and recalls through the node that answers meet now, in words. */
+  summary: string;
+  /** What is not served, each with the nodes and the cause. The worst come first. */
+  limits: string[];
+  /** What the loss of one more node would do, in words. */
+  afterLoss: string;
 }
 
 /** ClusterNode is a node, as membership and the cluster map describe it. */
@@ -353,7 +359,17 @@ export const GetClusterHealthRequest: MessageFns<GetClusterHealthRequest> = {
 };
 
 function createBaseGetClusterHealthResponse(): GetClusterHealthResponse {
-  return { status: "", quorum: false, underReplicated: 0, nodes: [], problems: [], warnings: [] };
+  return {
+    status: "",
+    quorum: false,
+    underReplicated: 0,
+    nodes: [],
+    problems: [],
+    warnings: [],
+    summary: "",
+    limits: [],
+    afterLoss: "",
+  };
 }
 
 export const GetClusterHealthResponse: MessageFns<GetClusterHealthResponse> = {
@@ -375,6 +391,15 @@ export const GetClusterHealthResponse: MessageFns<GetClusterHealthResponse> = {
     }
     for (const v of message.warnings) {
       writer.uint32(50).string(v!);
+    }
+    if (message.summary !== "") {
+      writer.uint32(58).string(message.summary);
+    }
+    for (const v of message.limits) {
+      writer.uint32(66).string(v!);
+    }
+    if (message.afterLoss !== "") {
+      writer.uint32(74).string(message.afterLoss);
     }
     return writer;
   },
@@ -440,6 +465,30 @@ export const GetClusterHealthResponse: MessageFns<GetClusterHealthResponse> = {
             message.warnings.push(reader.string());
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.summary = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.limits.push(reader.string());
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.afterLoss = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -463,6 +512,9 @@ export const GetClusterHealthResponse: MessageFns<GetClusterHealthResponse> = {
     message.nodes = object.nodes?.map((e) => ClusterNode.fromPartial(e)) || [];
     message.problems = object.problems?.map((e) => e) || [];
     message.warnings = object.warnings?.map((e) => e) || [];
+    message.summary = object.summary ?? "";
+    message.limits = object.limits?.map((e) => e) || [];
+    message.afterLoss = object.afterLoss ?? "";
     return message;
   },
 };

@@ -87,11 +87,7 @@ export interface StoreResponse {
     | StoredMemory
     | undefined;
   /** What the write was promised and what it reached. */
-  durability:
-    | Durability
-    | undefined;
-  /** Only from a node of 0.8.0, which cuts a long text: how many UTF-16 code units at its start a recall can find. */
-  searchableCharacters?: number | undefined;
+  durability: Durability | undefined;
 }
 
 /** StoreStreamRequest is one batch of a stream. */
@@ -148,11 +144,7 @@ export interface StoredItem {
   /** Space of the memory. */
   memorySpace: string;
   /** When the server stored it, to the millisecond. */
-  storedAt:
-    | Timestamp
-    | undefined;
-  /** Only from a node of 0.8.0, which cuts a long text: how many UTF-16 code units at its start a recall can find. */
-  searchableCharacters?: number | undefined;
+  storedAt: Timestamp | undefined;
 }
 
 /** RecallRequest asks for the memories that fit a cue best. */
@@ -752,7 +744,7 @@ export const StoreRequest: MessageFns<StoreRequest> = {
 };
 
 function createBaseStoreResponse(): StoreResponse {
-  return { outcome: 0, memory: undefined, durability: undefined, searchableCharacters: undefined };
+  return { outcome: 0, memory: undefined, durability: undefined };
 }
 
 export const StoreResponse: MessageFns<StoreResponse> = {
@@ -765,9 +757,6 @@ export const StoreResponse: MessageFns<StoreResponse> = {
     }
     if (message.durability !== undefined) {
       Durability.encode(message.durability, writer.uint32(26).fork()).join();
-    }
-    if (message.searchableCharacters !== undefined) {
-      writer.uint32(32).uint32(message.searchableCharacters);
     }
     return writer;
   },
@@ -809,14 +798,6 @@ export const StoreResponse: MessageFns<StoreResponse> = {
             message.durability = Durability.decode(reader, reader.uint32());
             continue;
           }
-          case 4: {
-            if (tag !== 32) {
-              break;
-            }
-
-            message.searchableCharacters = reader.uint32();
-            continue;
-          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -841,7 +822,6 @@ export const StoreResponse: MessageFns<StoreResponse> = {
     message.durability = (object.durability !== undefined && object.durability !== null)
       ? Durability.fromPartial(object.durability)
       : undefined;
-    message.searchableCharacters = object.searchableCharacters ?? undefined;
     return message;
   },
 };
@@ -1104,14 +1084,7 @@ export const StoreResult: MessageFns<StoreResult> = {
 };
 
 function createBaseStoredItem(): StoredItem {
-  return {
-    id: "",
-    outcome: 0,
-    durability: undefined,
-    memorySpace: "",
-    storedAt: undefined,
-    searchableCharacters: undefined,
-  };
+  return { id: "", outcome: 0, durability: undefined, memorySpace: "", storedAt: undefined };
 }
 
 export const StoredItem: MessageFns<StoredItem> = {
@@ -1130,9 +1103,6 @@ export const StoredItem: MessageFns<StoredItem> = {
     }
     if (message.storedAt !== undefined) {
       Timestamp.encode(message.storedAt, writer.uint32(42).fork()).join();
-    }
-    if (message.searchableCharacters !== undefined) {
-      writer.uint32(48).uint32(message.searchableCharacters);
     }
     return writer;
   },
@@ -1190,14 +1160,6 @@ export const StoredItem: MessageFns<StoredItem> = {
             message.storedAt = Timestamp.decode(reader, reader.uint32());
             continue;
           }
-          case 6: {
-            if (tag !== 48) {
-              break;
-            }
-
-            message.searchableCharacters = reader.uint32();
-            continue;
-          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1224,7 +1186,6 @@ export const StoredItem: MessageFns<StoredItem> = {
     message.storedAt = (object.storedAt !== undefined && object.storedAt !== null)
       ? Timestamp.fromPartial(object.storedAt)
       : undefined;
-    message.searchableCharacters = object.searchableCharacters ?? undefined;
     return message;
   },
 };
