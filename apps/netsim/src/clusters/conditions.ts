@@ -42,6 +42,8 @@ export function impairments(faults: readonly ClusterFault[], endMs: number): rea
         return each([fault.node], 'slow disk', endOf(fault));
       case 'full-disk':
         return each([fault.node], 'full disk', endOf(fault));
+      case 'firewall':
+        return each([fault.node], 'bad links', endOf(fault));
       case 'partition': {
         const largest = fault.groups.reduce((a, b) => (b.length > a.length ? b : a), []);
         const minority = [...new Set(fault.groups.filter((group) => group !== largest).flat())];

@@ -61,6 +61,8 @@ export function faultInWords(fault: ClusterFault): string {
       return `the disk of ${fault.node} hangs for ${fault.forMs / 1_000} s`;
     case 'full-disk':
       return `the disk of ${fault.node} is full for ${fault.forMs / 1_000} s`;
+    case 'firewall':
+      return `a firewall at ${fault.node} causes the condition ${fault.condition.kind} for ${fault.forMs / 1_000} s`;
     case 'older-disk':
       return `the disk of ${fault.node} is copied, and the node restarts from that copy ${fault.forMs / 1_000} s later`;
     case 'join':

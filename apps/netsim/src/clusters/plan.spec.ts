@@ -22,6 +22,7 @@ test.each([
   ['upgrade', /^stop n1,restart n1$/],
   ['clocks', /^(jump-wall-clock n\d),\1$/],
   ['lost-disk', /^(kill|stop) (n\d),restart \2$/],
+  ['firewall', /^firewall n\d$/],
   ['bad-disk', /^(slow|hung)-disk n\d$/],
   ['broken-link', /^block (n\d) (n\d),(block \2 \1,)?heal$/],
   ['takeovers', /^(heal,partition( n\d){3},){2}heal$/],

@@ -1,6 +1,6 @@
 import { patched } from '@engram/cluster/internal/simulation';
 import { agreedRecord, copiesOf, NodesOfCluster, Restores } from '@engram/backup/node';
-import { formationBlocker, settingsOfOptions, type NodeSettings } from '@engram/cluster/internal/membership';
+import { settingsOfOptions, type NodeSettings } from '@engram/cluster/internal/membership';
 import { messageBytesMax, resolveClusterNodeOptions } from '@engram/cluster/internal/node';
 import { closeInTime, leaveCluster, openNode, type NodeHost, type OpenedNode } from '@engram/engine/internal/open-node';
 import {
@@ -134,10 +134,7 @@ export class EngramProcess {
 
   /** Whether the node claims to take writes now, on the conditions of `/readyz`. */
   saysReady(): boolean {
-    if (this.node?.replicated === undefined) return false;
-    const { engine, membership, replicated } = this.node;
-    const isMember = formationBlocker(membership) === undefined && replicated.map() !== undefined;
-    return engine.ready().ready && isMember && replicated.hasQuorum() && !replicated.isInMinorityMode;
+    return this.node?.replicated !== undefined && this.node.accountant.readiness().ready;
   }
 
   /** What the local store has under an id, regardless of the answer to a client. Works for a killed node as well. */

@@ -196,6 +196,7 @@ function readyWithoutALease(): () => void {
   const slowMs = 5_000;
   return allOf(
     patched(ClusterDriver.prototype, 'hasQuorum', () => () => true),
+    patched(ClusterDriver.prototype, 'hasMissedTime', () => () => false),
     patched(
       LeaseGranter.prototype,
       'handle',

@@ -134,6 +134,24 @@ test('a full node can be decommissioned', async () => {
   expect(await trial.storeInAll('n1')).toEqual(['stored']);
 });
 
+test('the replicas on a disk that stays full move to the nodes with room, also while another disk is replaced', async () => {
+  const trial = await Trial.formed(4);
+  const replicas = trial.replicasOn('n4');
+  trial.machine('n4').diskIsFull = true;
+  await trial.storeInAll('n1');
+  await trial.run(8_000);
+  expect(trial.replicasOn('n4')).toBe(replicas);
+  expect(await trial.run(22_000, () => trial.replicasOn('n4') === 0)).toBe(true);
+
+  trial.machine('n1').restart('empty');
+  await trial.run(5_000);
+  expect(await trial.run(25_000, () => trial.isReady && trial.replicasOn('n1') === partitions)).toBe(true);
+  expect(await trial.readInAll('n1')).toEqual(['read']);
+
+  trial.machine('n4').diskIsFull = false;
+  expect(await trial.run(60_000, () => trial.replicasOn('n4') >= replicas - 1)).toBe(true);
+});
+
 const troubles: Record<string, (trial: Trial) => void> = {
   'a full disk': (trial) => void (trial.machine('n4').diskIsFull = true),
   'a disk that takes a minute for a sync': (trial) => void (trial.machine('n4').diskSyncMs = 60_000),

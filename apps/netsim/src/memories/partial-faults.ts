@@ -1,10 +1,14 @@
 /** Faults that leave most of a cluster working, and that last long enough for it to work around them. */
 import type { ClusterFault } from '@engram/cluster/internal/simulation';
 import type { Random } from '@engram/kernel';
+import { randomNetworkCondition } from '@engram/kernel/internal/lasting-conditions';
 import type { Span } from '../model/space-model.js';
 
 /** The zones of `n1`, `n2` and so on. A fourth node makes a voter move, and a sixth allows five voters. */
 export const stormZones: readonly string[] = ['a', 'a', 'b', 'c', 'a', 'b', 'c'];
+
+/** The ports of membership and of the other calls between simulated nodes. */
+export const nodePorts: readonly number[] = [7946, 50051];
 
 export function zoneLoss(random: Random, names: readonly string[], span: Span): readonly ClusterFault[] {
   const zone = random.pick(stormZones.slice(0, names.length));
@@ -42,6 +46,11 @@ export function brokenLink(
     ),
     { atMs: untilMs, kind: 'heal' },
   ];
+}
+
+export function firewall(random: Random, names: readonly string[], { fromMs, untilMs }: Span): readonly ClusterFault[] {
+  const { node, ...condition } = randomNetworkCondition(random, names, nodePorts);
+  return [{ atMs: fromMs, kind: 'firewall', node, condition, forMs: untilMs - fromMs, of: 'one-way' }];
 }
 
 export function badDisk(random: Random, names: readonly string[], { fromMs, untilMs }: Span): readonly ClusterFault[] {

@@ -124,3 +124,22 @@ test('nodes that are over their limit start, list and forget, and then recall ag
   );
   expect([await recall(cluster, lacking), await fill(cluster, 20), killsOf(cluster)]).toEqual([3, 'stored', 0]);
 });
+
+test('a space whose index does not fit refuses its stores, the account says so, and other spaces take theirs', async () => {
+  const cluster = await clusterWith([64 * MiB, 64 * MiB, 64 * MiB]);
+  const store = (n: number) =>
+    ask(cluster, async (operations) => {
+      await operations.store({ space: spaceOf(n), content: 'another note', tags: [] });
+      return 'stored';
+    });
+  expect([await fill(cluster, 0), await store(1)]).toEqual(['stored', 'stored']);
+  // Each node takes a reading once a second.
+  await cluster.run(2_000);
+  for (const machine of cluster.machines) machine.ram!.limitBytes = statusOf(machine)!.readings[0]!.usedBytes / 0.95;
+  await cluster.run(10_000);
+
+  expect(cluster.machines.map(statusOf)).toMatchObject(Array(3).fill({ level: 'low', unindexed: 1 }));
+  expect([await store(0), await store(1), await store(2)]).toEqual(['capacity_exhausted', 'stored', 'stored']);
+  const { limits } = await ask(cluster, () => cluster.running[0]!.node!.accountant.account());
+  expect(limits).toMatchObject([{ writes: 'refused', recalls: 'refused', spaces: 1 }]);
+});

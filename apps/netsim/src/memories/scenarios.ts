@@ -8,7 +8,7 @@ import { cascading } from '../scenarios/cascading.js';
 import { cleanSplit } from '../scenarios/clean-split.js';
 import { congestion } from '../scenarios/congestion.js';
 import { flapping } from '../scenarios/flapping.js';
-import { badDisk, brokenLink, zoneLoss } from './partial-faults.js';
+import { badDisk, brokenLink, firewall, zoneLoss } from './partial-faults.js';
 
 /** A lease expires within two seconds, so a fifth of the time that membership needs is enough. */
 const pace = 5;
@@ -18,7 +18,15 @@ export const faultsFromMs = membershipCalmMs / pace;
 export const yearMs = 365 * 86_400_000;
 
 /** Each of these dominates a storm, so fewer seeds have them. */
-const partialFaults: readonly Habit[] = ['zones', 'broken-link', 'bad-disk', 'surge', 'haste', 'long-texts'];
+const partialFaults: readonly Habit[] = [
+  'zones',
+  'broken-link',
+  'firewall',
+  'bad-disk',
+  'surge',
+  'haste',
+  'long-texts',
+];
 const someHabits = (random: Random): readonly Habit[] =>
   allHabits.filter(
     (habit) => !['takeovers', 'keys', 'chats'].includes(habit) && !partialFaults.includes(habit) && random.chance(0.5),
@@ -146,6 +154,7 @@ export const memoriesStorm: ClusterScenario = {
       ...(habits.includes('clocks') ? wrongClock(random, names, untilMs) : []),
       ...(habits.includes('takeovers') ? takeover(random.fork('takeovers'), names) : []),
       ...(habits.includes('zones') ? zoneLoss(random.fork('zones'), names, storm) : []),
+      ...(habits.includes('firewall') ? firewall(random.fork('firewall'), names, longer) : []),
       ...(habits.includes('bad-disk') ? badDisk(random.fork('bad-disk'), names, longer) : []),
     ];
     const link = habits.includes('broken-link') ? brokenLink(random.fork('broken-link'), names, longer, schedule) : [];

@@ -49,7 +49,7 @@ describe('a cluster of whole nodes under power cuts, kills, partitions and slow 
 
   // Takeovers and lost disks weaken what is promised, and long faults keep operations from succeeding.
   test('with every operation at once, under short faults', async () => {
-    const faulty = ['takeovers', 'liar', 'lost-disk', 'full-disks', 'zones', 'broken-link', 'bad-disk'];
+    const faulty = ['takeovers', 'liar', 'lost-disk', 'full-disks', 'zones', 'broken-link', 'firewall', 'bad-disk'];
     const habits = allHabits.filter((habit) => !faulty.includes(habit));
     const { report } = await runCluster(storm(1, { nodes: 3, habits, faults: ['one-way', 'slow-disk', 'partition'] }));
     expectToPass(report);

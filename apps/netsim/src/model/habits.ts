@@ -30,6 +30,7 @@ export const habits = {
     'the cluster has the partition policy available, and among five nodes a replica that is behind takes over alone',
   zones: 'the nodes are in zones of different sizes, and one zone loses its power or its network',
   'broken-link': 'the link between two nodes fails for the whole storm, in one direction or both',
+  firewall: 'a firewall stops a part of the traffic of one node for the whole storm',
   'bad-disk': 'the disk of one node is very slow, or hangs, for the whole storm',
   surge: 'crowds of clients send more than the nodes admit, so requests wait in their queues or are refused',
   'long-texts': 'some texts take several turns to index, so writes, recalls and purges wait for their index',

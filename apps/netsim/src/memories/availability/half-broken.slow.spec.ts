@@ -135,3 +135,16 @@ test('every node learns of a disk that hangs', async () => {
   expect(problemsIn(cluster)).toEqual([expect.stringMatching(/^n1: its disk does not respond/)]);
   expect(primariesOf(cluster, 'n1')).toBe(0);
 });
+
+test('a provisional write to a disk that hangs ends with its deadline, and its outcome is unknown', async () => {
+  const cluster = await formed(seeds(5)[0]!);
+  const [node, space] = [cluster.running[0]!, spaces[0]!];
+  await cluster.settle(node.request(5_000, (calls) => calls.setSpacePolicy(space, { partitionPolicy: 'available' })));
+  await cluster.run(3_000);
+  cluster.world.network.partition([['n1'], ['n2', 'n3']]);
+  await cluster.run(10_000);
+  const store = () => node.request(2_000, (calls) => calls.store({ space, content: 'tea', tags: [] }));
+  expect(await cluster.settle(store())).toMatchObject({ durability: { reached: 'provisional' } });
+  cluster.machines[0]!.diskSyncMs = 3_600_000;
+  await expect(cluster.settle(store(), 3_100)).rejects.toMatchObject({ details: { indeterminate: true } });
+});

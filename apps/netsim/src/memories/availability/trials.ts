@@ -2,11 +2,15 @@
 import { parseNodeId, parseSpaceId, type SpaceId } from '@engram/kernel';
 import { MemoryCluster } from '../cluster.js';
 import type { EngramProcess } from '../engram-process.js';
+import { lastingCondition } from './lasting.js';
+import { reach } from './reach.js';
 import { SteadyGets, type GetCounts } from './steady-gets.js';
 import { SteadyWrites, type WriteCounts } from './steady-writes.js';
 
 /** What became of the writes of a trial, and of its gets if it has any. */
 export type TrialCounts = WriteCounts & { readonly gets?: GetCounts };
+
+export { reach };
 
 export const spaces: readonly SpaceId[] = Array.from({ length: 24 }, (_, index) => parseSpaceId(`team-${index}`));
 
@@ -17,11 +21,6 @@ export async function formed(seed: number, nodes: number, joiner = false): Promi
   const random = cluster.world.random('disks');
   for (const machine of cluster.machines) machine.diskSyncMs = random.pick([0.3, 1, 5, 15]);
   return cluster;
-}
-
-/** @throws Error if that does not happen within two minutes */
-export async function reach(cluster: MemoryCluster, what: string, isSo: () => boolean): Promise<void> {
-  if (!(await cluster.run(120_000, isSo))) throw new Error(`Expected that ${what}: ${cluster.described()}`);
 }
 
 /** Six nodes that share the partitions, whose spaces all have the policy `available`. */
@@ -133,4 +132,5 @@ export const trials: Readonly<Record<string, (seed: number) => Promise<TrialCoun
   'drained-restart': (seed) => rollingRestart(seed, true),
   rebalance,
   'half-lost': halfLost,
+  lasting: lastingCondition,
 };
