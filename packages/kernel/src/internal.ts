@@ -28,3 +28,4 @@ export type { SimProcess } from './sim/env.js';
 export { beatMs, nextStep } from './time.js';
 export { inStep } from './timers.js';
 export { isWellFormed, utf8Encode, utf8Length } from './utf8.js';
+export { commonVersion, isVersionRange, versionRefusal, type VersionRange } from './versions.js';

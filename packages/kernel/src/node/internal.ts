@@ -59,6 +59,7 @@ export { expandHome } from './system/paths.js';
 export { localShell, quoteCommand, type Shell } from './system/shell.js';
 export { CloseStack } from './close-stack.js';
 export { atFixedRate } from './fixed-rate.js';
+export { framed, framePrefixBytes, FrameReader } from './frame-reader.js';
 export { LineSplitter, type Line } from './line-splitter.js';
 export { backgroundClock, systemRandom, wallClockMs } from './system-clock.js';
 export { unlessAborted } from './unless-aborted.js';

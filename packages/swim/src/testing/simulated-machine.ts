@@ -1,11 +1,11 @@
 import { plusMs } from '@engram/kernel';
+import { framed, FrameReader } from '@engram/kernel/internal/node';
 import type { SimEnv, SimStream, SimStreams, StreamHandlers } from '@engram/kernel/sim';
 import type { Address, StreamId } from '../core/index.js';
 import type { TransportOptions } from '../node/transport/bind-transports.js';
 import type { SwimMachine } from '../node/create-swim.js';
 import { addressOf, endpointOf } from '../node/transport/endpoint.js';
 import type { LoopDelay } from '../node/membership/event-loop-stalls.js';
-import { framed, FrameReader } from '../node/transport/frame-reader.js';
 import type { Datagrams, Streams } from '../node/transport/sockets.js';
 
 /** No measurement is needed: a stall of a simulated process always shows as a late wake. */
@@ -126,7 +126,7 @@ class SimulatedStreams implements Streams {
   }
 
   send(id: StreamId, frame: Uint8Array): void {
-    const bytes = framed(frame);
+    const bytes = framed([frame]);
     if (this.#open.get(id)?.write(bytes) === true) this.#counters.bytesOut += bytes.length;
   }
 
@@ -148,15 +148,18 @@ class SimulatedStreams implements Streams {
   }
 
   #handlers(id: StreamId, from: Address): StreamHandlers {
-    const reader = new FrameReader(this.#options.frameBytesMax);
+    const reader = new FrameReader();
+    const bytesMax = this.#options.frameBytesMax;
     return {
       onOpen: () => this.#connecting.delete(id),
       onData: (bytes) => {
         this.#counters.bytesIn += bytes.length;
-        const read = reader.read(bytes);
-        if (read.kind === 'too-large') return this.#over(id, 'a frame over the limit');
+        reader.push(bytes);
         // The receiver of a frame may close the stream.
-        for (const frame of read.frames) if (this.#open.has(id)) this.#options.onFrame(id, from, frame);
+        for (let frame = reader.next(bytesMax); frame && this.#open.has(id); frame = reader.next(bytesMax)) {
+          if (frame === 'too-large') return this.#over(id, 'a frame over the limit');
+          this.#options.onFrame(id, from, new Uint8Array(frame));
+        }
       },
       onEnd: () => this.#over(id, 'ended by the other side'),
       onClosed: (why) => this.#over(id, why),

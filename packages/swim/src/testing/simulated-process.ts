@@ -1,9 +1,9 @@
 import { Driver, plusMs, type ClusterId, type NodeId } from '@engram/kernel';
+import { framed, FrameReader } from '@engram/kernel/internal/node';
 import type { SimEnv, SimStream, StreamHandlers } from '@engram/kernel/sim';
 import type { SimProcess } from '@engram/kernel/internal/core';
 import { SwimCore, type Address, type SwimEffect, type SwimEvent, type SwimOptions } from '../core/index.js';
 import { EventLoopStalls } from '../node/membership/event-loop-stalls.js';
-import { framed, FrameReader } from '../node/transport/frame-reader.js';
 import type { BugHooks } from './bug-hooks.js';
 import { noLoopDelay, storedGeneration, storeGeneration, turnMs } from './simulated-machine.js';
 
@@ -118,7 +118,7 @@ export class SimulatedProcess implements SimProcess {
       case 'open-stream':
         return this.#open(effect.stream, effect.to, effect.bytes);
       case 'send-stream':
-        return void this.#streams.get(effect.stream)?.write(framed(effect.bytes));
+        return void this.#streams.get(effect.stream)?.write(framed([effect.bytes]));
       case 'close-stream':
         return this.#close(effect.stream);
       case 'persist-generation':
@@ -178,7 +178,7 @@ export class SimulatedProcess implements SimProcess {
     const stream = this.#env.streams.connect(to, this.#handlers(id, to));
     this.#streams.set(id, stream);
     this.#connecting.add(id);
-    stream.write(framed(bytes));
+    stream.write(framed([bytes]));
   }
 
   #close(id: number): void {
@@ -189,13 +189,16 @@ export class SimulatedProcess implements SimProcess {
   }
 
   #handlers(id: number, from: Address): StreamHandlers {
-    const reader = new FrameReader(this.core.options.streamBytesMax);
+    const reader = new FrameReader();
+    const bytesMax = this.core.options.streamBytesMax;
     return {
       onOpen: () => this.#connecting.delete(id),
       onData: (bytes) => {
-        const read = reader.read(bytes);
-        if (read.kind === 'too-large') return this.#over(id, 'a frame over the limit');
-        for (const frame of read.frames) this.#receive({ kind: 'stream-received', stream: id, from, bytes: frame });
+        reader.push(bytes);
+        for (let frame = reader.next(bytesMax); frame; frame = reader.next(bytesMax)) {
+          if (frame === 'too-large') return this.#over(id, 'a frame over the limit');
+          this.#receive({ kind: 'stream-received', stream: id, from, bytes: new Uint8Array(frame) });
+        }
       },
       onEnd: () => this.#over(id, 'ended by the other side'),
       onClosed: (why) => this.#over(id, why),

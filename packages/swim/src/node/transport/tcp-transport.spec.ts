@@ -1,12 +1,12 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
+import { framed } from '@engram/kernel/internal/node';
 import { networkInterfaces } from 'node:os';
 import { parseClusterId } from '@engram/kernel';
 import { generateKey, Keyring } from '@engram/kernel/internal/node';
 import { afterEach, expect, test, vi } from 'vitest';
 import type { Address } from '../../core/index.js';
 import { plainFrames, sealedFrames } from './frame-guard.js';
-import { framed } from './frame-reader.js';
 import { knock, Seal } from './seal.js';
 import { TcpTransport, type TcpOptions } from './tcp-transport.js';
 
@@ -119,7 +119,7 @@ test.each([0, 0xff])(
 test('a node whose greeting came late does not blame the opener for its knock', async () => {
   const b = await transportOf(sealedWith(key));
   const { socket, closed } = await rawClient(b.transport.port);
-  socket.write(framed(knock));
+  socket.write(framed([knock]));
   await closed;
   expect(b.log).toEqual(['closed -1: ended by the other side']);
 });
@@ -155,7 +155,7 @@ test('an idle stream is closed after a while, and reported only if it never carr
   const silent = await rawClient(a.transport.port);
   await silent.closed;
   const used = await rawClient(a.transport.port);
-  used.socket.write(framed(bytes('hello')));
+  used.socket.write(framed([bytes('hello')]));
   await used.closed;
   expect(a.log).toEqual([
     'rejected: stream-idle',
@@ -178,17 +178,17 @@ test('a client that sends single bytes without end is disconnected too', async (
 test('the number of connections is limited: unproven ones are closed for new ones, proven ones stay', async () => {
   const a = await transportOf({ inboundMax: 2 });
   const proven = await rawClient(a.transport.port);
-  proven.socket.write(framed(bytes('one of us')));
+  proven.socket.write(framed([bytes('one of us')]));
   await a.logs('frame -1: one of us');
   const silent = await rawClient(a.transport.port);
   const third = await rawClient(a.transport.port);
   await silent.closed;
-  third.socket.write(framed(bytes('me too')));
+  third.socket.write(framed([bytes('me too')]));
   await a.logs('frame -3: me too');
   const fourth = await rawClient(a.transport.port);
   await fourth.closed;
   expect(a.log.filter((line) => line === 'rejected: streams-full')).toHaveLength(2);
-  proven.socket.write(framed(bytes('still here')));
+  proven.socket.write(framed([bytes('still here')]));
   await a.logs('frame -1: still here');
 });
 
@@ -196,7 +196,7 @@ test('a client that does not read is disconnected instead of filling the memory'
   const a = await transportOf({ frameBytesMax: 1_000_000 });
   const { socket } = await rawClient(a.transport.port);
   socket.pause();
-  socket.write(framed(bytes('ask')));
+  socket.write(framed([bytes('ask')]));
   await a.logs('frame -1: ask');
   for (let i = 0; i < 100 && a.log.length === 1; i++) a.transport.send(-1, new Uint8Array(1_000_000));
   expect(a.log).toContain('closed -1: the other side does not read');

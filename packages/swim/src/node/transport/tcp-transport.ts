@@ -1,10 +1,10 @@
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
+import { framed, FrameReader } from '@engram/kernel/internal/node';
 import { firstCallStream } from '../../core/requests/call-context.js';
 import { windowBytes } from '../../core/requests/connection.js';
 import type { Address, StreamId } from '../../core/index.js';
 import { challengeBytes, type FrameGuard, type FrameGuards } from './frame-guard.js';
 import { addressOf, canonicalIp } from './endpoint.js';
-import { framed, FrameReader } from './frame-reader.js';
 import { isSealed, knock, type SealRejection } from './seal.js';
 import { bindError, codeOf } from './udp-transport.js';
 
@@ -183,7 +183,7 @@ export class TcpTransport {
 
   /** A peer without a keyring waits for the first frame, and closes the stream at this one. A stalled peer greets first. */
   #knock({ socket, from }: Stream): void {
-    socket.write(framed(knock));
+    socket.write(framed([knock]));
     socket.once('data', () => socket.destroy());
     socket.once('end', () => {
       if (socket.bytesRead === 0) this.#options.onRejected('not-sealed', from);
@@ -238,14 +238,12 @@ export class TcpTransport {
   }
 
   #start(id: StreamId, from: Address, socket: Socket, conversation: FrameGuard): Stream {
-    const { frameBytesMax, conversations } = this.#options;
-    const reader = new FrameReader(frameBytesMax + conversations.overheadBytes);
     const stream: Stream = {
       id,
       from,
       socket,
       conversation,
-      reader,
+      reader: new FrameReader(),
       greeted: true,
       waiting: [],
       proven: false,
@@ -270,16 +268,17 @@ export class TcpTransport {
     if (stream.over) return;
     if (stream.id < 0 && this.#options.divert?.claims(bytes) && stream.socket.bytesRead === bytes.length)
       return this.#divert(stream, bytes);
-    let rest: Uint8Array = bytes;
+    stream.reader.push(bytes);
     if (!stream.greeted) {
-      const greeting = stream.reader.readExactly(rest, stream.conversation.greetingBytes);
+      const greeting = stream.reader.take(stream.conversation.greetingBytes);
       if (!greeting) return;
-      this.#greet(stream, greeting);
-      rest = new Uint8Array(0);
+      this.#greet(stream, new Uint8Array(greeting));
     }
-    const read = stream.reader.read(rest);
-    if (read.kind === 'too-large') return this.#reject(stream, hasGotChallenge(stream) ? 'sealed' : 'frame-too-large');
-    for (const frame of read.frames) {
+    const bytesMax = this.#options.frameBytesMax + this.#options.conversations.overheadBytes;
+    for (let view = stream.reader.next(bytesMax); view; view = stream.reader.next(bytesMax)) {
+      if (view === 'too-large') return this.#reject(stream, hasGotChallenge(stream) ? 'sealed' : 'frame-too-large');
+      // The receiver may keep the frame, and a view would keep the whole chunk alive.
+      const frame = new Uint8Array(view);
       const opened = stream.conversation.open(frame);
       if (opened.kind === 'rejected') return this.#rejectFrame(stream, frame, opened.reason);
       stream.proven = true;
@@ -302,7 +301,7 @@ export class TcpTransport {
 
   #write(stream: Stream, frame: Uint8Array): void {
     if (!stream.greeted) return void stream.waiting.push(frame);
-    this.#put(stream, framed(stream.conversation.seal(frame), Buffer.allocUnsafe));
+    this.#put(stream, framed([stream.conversation.seal(frame)]));
   }
 
   #put(stream: Stream, bytes: Uint8Array): void {
@@ -324,7 +323,7 @@ export class TcpTransport {
     // The greeting of this node came late, which is no fault of the opener.
     if (refusal && frame.length === knock.length && isSealed(frame))
       return this.#cut(stream, 'ended by the other side');
-    if (refusal && reason === 'unknown-key' && stream.id < 0 && !stream.proven) this.#put(stream, framed(refusal));
+    if (refusal && reason === 'unknown-key' && stream.id < 0 && !stream.proven) this.#put(stream, framed([refusal]));
     this.#reject(stream, reason);
   }
 
