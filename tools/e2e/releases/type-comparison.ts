@@ -143,7 +143,7 @@ export class TypeComparison {
       const found = checker.getIndexInfosOfType(is).find((each) => each.keyType === keyType);
       if (found !== undefined) this.#types(type, found.type, maker, `${path}[]`);
     }
-    if (maker !== 'caller') return;
+    if (maker !== 'caller' || isHandle(is)) return;
     for (const property of is.getProperties().filter(isPublic))
       if (!(property.flags & ts.SymbolFlags.Optional) && was.getProperty(property.name) === undefined)
         this.#report(`${path}.${property.name}`, 'is required');
@@ -241,6 +241,13 @@ const membersOf = (type: ts.Type): readonly ts.Type[] => (type.isUnion() ? type.
 const isNothing = (type: ts.Type): boolean => (type.flags & ts.TypeFlags.Undefined) !== 0;
 const isObject = (type: ts.Type): boolean => (primitiveOf(type).flags & ts.TypeFlags.StructuredType) !== 0;
 const isRecorded = (node: ts.Node): boolean => /\/record\.d\.ts$/.test(node.getSourceFile().fileName);
+
+/** Whether the comment of an interface says that only the library implements it, so that it may gain members. */
+function isHandle(type: ts.Type): boolean {
+  if (type.isIntersection()) return type.types.some(isHandle);
+  const commentOf = (node: ts.Node): string => node.getSourceFile().text.slice(node.pos, node.getStart());
+  return (type.symbol?.declarations ?? []).some((node) => commentOf(node).includes('do not implement it'));
+}
 
 /** The string or number below a brand. */
 function primitiveOf(type: ts.Type): ts.Type {
