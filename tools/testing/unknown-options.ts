@@ -5,6 +5,9 @@ import { expect } from 'vitest';
 /** Makes a call that is right, except that `unknown` is spread into its options or passed in their place. */
 type Call = (unknown: object) => unknown;
 
+/** Only `once` and `on` of `node:events` call these methods of a handle. */
+const forNodeEvents = ['once', 'removeListener'];
+
 const unknownOptions: readonly object[] = [{ colour: 'red' }, { dry_run: true }, { toString: 1 }];
 
 /**
@@ -19,7 +22,7 @@ export async function expectUnknownOptionsRefused(
   withoutOptions: readonly string[] = [],
 ): Promise<void> {
   const listed = [...Object.keys(calls), ...withoutOptions];
-  const forgotten = functionsOf(subject).filter((name) => !listed.includes(name));
+  const forgotten = functionsOf(subject).filter((name) => !listed.includes(name) && !forNodeEvents.includes(name));
   expect(forgotten, 'Add each of these functions to the law of unknown options.').toEqual([]);
   if ('close' in subject)
     expect(subject.close, 'Jest and Fastify pass a callback to a function with a parameter.').toHaveLength(0);

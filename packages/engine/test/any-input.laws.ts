@@ -5,6 +5,7 @@ import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { anyJson, anyNumber, anyText, attempt, refused } from '../../../tools/testing/test-inputs.js';
 import { cases } from '../../../tools/testing/test-tier.js';
+import { expectNodeEventsListen } from '../../../tools/testing/node-events.js';
 import { expectUnknownOptionsRefused } from '../../../tools/testing/unknown-options.js';
 import { openMemories } from '@engram/memory';
 import * as main from '../src/index.js';
@@ -170,4 +171,5 @@ test('a node and each of its calls refuse an unknown option', async () => {
     // The last three are protected members of its class.
     ['metrics', 'members', 'runClose', 'watched', 'checkOpen'],
   );
+  await expectNodeEventsListen(node, 'member-changed');
 });

@@ -1,3 +1,4 @@
+import { on, once } from 'node:events';
 import { runAsync } from '@engram/kernel/node';
 import { SimWorld } from '@engram/kernel/sim';
 import { expect, test } from 'vitest';
@@ -96,4 +97,15 @@ test('a close, a leave or a forget with a misspelt option changes nothing', asyn
     await expect(call).rejects.toMatchObject({ code: 'invalid_options' });
   await run(30_000);
   for (const node of [a, b]) expect(['b', 'c'].map((name) => node.members.get(name).state)).toEqual(['alive', 'dead']);
+});
+
+test('once and on of node:events yield the events of a member', async () => {
+  const { start } = clusterOf();
+  const a = await start('a');
+  const [first, all] = [once(a, 'joined'), on(a, 'joined')];
+  await start('b');
+  await start('c');
+  expect(await first).toMatchObject([{ member: { name: 'b' } }]);
+  expect((await all.next()).value).toMatchObject([{ member: { name: 'b' } }]);
+  expect((await all.next()).value).toMatchObject([{ member: { name: 'c' } }]);
 });

@@ -1,4 +1,5 @@
 import type { NodeId } from '@engram/kernel';
+import type { Listenable } from '@engram/kernel/node';
 import type { AckLevel, SessionToken } from '@engram/replication/core';
 import type { MemberState } from '@engram/swim';
 import type { PartitionShard } from './calls/shards.js';
@@ -61,7 +62,7 @@ export interface ListsShards {
 }
 
 /** What every running node has, whatever it replicates. Later releases may add members, so do not implement it. */
-export interface RunningNode extends TakesTurns, AsyncDisposable {
+export interface RunningNode extends TakesTurns, Listenable, AsyncDisposable {
   readonly id: NodeId;
   /** `host:port` for the `peers` option of other nodes. */
   readonly address: string;

@@ -1,5 +1,6 @@
 import { EngramError, type Log, type NodeId } from '@engram/kernel';
 import { checkOptions } from '@engram/kernel/internal/core';
+import { Emitter } from '@engram/kernel/internal/node';
 import { checkNoOptions } from '@engram/kernel/internal/options';
 import { abortable } from './calls/abortable.js';
 import type { ClusterMember, RunningNode } from './cluster-node.js';
@@ -13,7 +14,7 @@ import type { LostMajority } from './watch/majority-watch.js';
 import type { NodeMetrics } from './watch/node-watch.js';
 
 /** What every running node offers. Subclasses add what they replicate, and close it. */
-export abstract class NodeHandle implements RunningNode {
+export abstract class NodeHandle extends Emitter<ClusterNodeEvents> implements RunningNode {
   /** Membership and replication of the node. */
   protected readonly node: ReplicatingNode;
   /** Whether the map forgets nodes that have handed everything over. A purge must know every disk that had data. */
@@ -22,6 +23,7 @@ export abstract class NodeHandle implements RunningNode {
   #closing: Promise<void> | undefined;
 
   constructor(node: ReplicatingNode) {
+    super((name, listener) => node.on(name, listener));
     this.node = node;
   }
 
@@ -94,15 +96,6 @@ export abstract class NodeHandle implements RunningNode {
 
   leaderOf(name: string, options?: ValueOptions): Promise<Leader | undefined> {
     return this.watched('leaderOf', name, () => this.node.leaderOf(name, options));
-  }
-
-  on<Name extends keyof ClusterNodeEvents>(
-    name: Name,
-    listener: (about: ClusterNodeEvents[Name]) => void,
-    unexpected?: unknown,
-  ): () => void {
-    checkNoOptions('on', unexpected);
-    return this.node.on(name, listener);
   }
 
   removeNode(id: string, options?: { readonly signal?: AbortSignal }): Promise<void> {

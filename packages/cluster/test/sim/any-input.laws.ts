@@ -12,6 +12,7 @@ import {
   refused,
 } from '../../../../tools/testing/test-inputs.js';
 import { cases } from '../../../../tools/testing/test-tier.js';
+import { expectNodeEventsListen } from '../../../../tools/testing/node-events.js';
 import { expectUnknownOptionsRefused } from '../../../../tools/testing/unknown-options.js';
 import * as limits from '../../src/adapters/express-rate-limit.js';
 import * as sessions from '../../src/adapters/express-session.js';
@@ -333,6 +334,8 @@ test('the handles of startClusterNode refuse unknown options', async () => {
     watch: (unknown) => value.watch(nothing, unknown),
   });
   const { swim } = node;
+  await expectNodeEventsListen(node, 'member-changed');
+  await expectNodeEventsListen(swim, 'joined');
   await expectUnknownOptionsRefused(
     swim,
     {

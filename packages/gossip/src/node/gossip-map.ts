@@ -1,6 +1,6 @@
 import { OptionsError } from '@engram/kernel';
 import { checkOptions, describeValue, isWellFormed } from '@engram/kernel/internal/core';
-import { warnOnce, type HostParts } from '@engram/kernel/internal/node';
+import { Emitter, warnOnce, type HostParts } from '@engram/kernel/internal/node';
 import { checkNoOptions } from '@engram/kernel/internal/options';
 import type { MapRecords } from '../core/map-records.js';
 import { userKeyOf, type Change } from '../core/map-trees.js';
@@ -31,7 +31,7 @@ const spareActorsMax = 16;
 const writeOptions = { ttlMs: true };
 
 /** The handle of a shared map with a merge. */
-export class GossipMap<Value> implements LiveMap<Value> {
+export class GossipMap<Value> extends Emitter<LiveMapEvents> implements LiveMap<Value> {
   readonly #host: HostParts;
   readonly #origin: string;
   readonly #records: MapRecords<Value>;
@@ -49,6 +49,7 @@ export class GossipMap<Value> implements LiveMap<Value> {
   #updates = 0;
 
   constructor(parts: Parts<Value>) {
+    super((name, listener) => this.#events.on(name, listener));
     this.#host = parts.host;
     this.#origin = parts.origin;
     this.#records = parts.records;
@@ -193,15 +194,6 @@ export class GossipMap<Value> implements LiveMap<Value> {
 
   setPeers(peers: readonly string[]): void {
     this.#driver.setPeers(peers);
-  }
-
-  on<Name extends keyof LiveMapEvents>(
-    name: Name,
-    listener: (about: LiveMapEvents[Name]) => void,
-    options?: unknown,
-  ): () => void {
-    checkNoOptions('on', options);
-    return this.#events.on(name, listener);
   }
 
   async close(options: unknown = undefined): Promise<void> {

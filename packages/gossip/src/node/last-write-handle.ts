@@ -1,6 +1,6 @@
 import { every, OptionsError } from '@engram/kernel';
 import { checkOptions, describeValue, isWellFormed } from '@engram/kernel/internal/core';
-import type { HostParts } from '@engram/kernel/internal/node';
+import { Emitter, type HostParts } from '@engram/kernel/internal/node';
 import { checkNoOptions } from '@engram/kernel/internal/options';
 import { checkValueSize } from '../core/cells.js';
 import { tickMs, type LastWriteRecords } from '../core/last-write/last-write-records.js';
@@ -22,7 +22,7 @@ interface Parts extends DriverParts {
 const setOptions = { ttlMs: true, tied: true };
 
 /** The handle of a shared map without a merge. */
-export class LastWriteHandle<Value> implements LastWriteMap<Value> {
+export class LastWriteHandle<Value> extends Emitter<LastWriteMapEvents<Value>> implements LastWriteMap<Value> {
   readonly #host: HostParts;
   readonly #records: LastWriteRecords;
   readonly #file: MapFile | undefined;
@@ -33,6 +33,7 @@ export class LastWriteHandle<Value> implements LastWriteMap<Value> {
   #isCollecting = false;
 
   constructor(parts: Parts) {
+    super((name, listener) => this.#events.on(name, listener));
     this.#host = parts.host;
     this.#records = parts.records;
     this.#file = parts.file;
@@ -153,15 +154,6 @@ export class LastWriteHandle<Value> implements LastWriteMap<Value> {
 
   setPeers(peers: readonly string[]): void {
     this.#driver.setPeers(peers);
-  }
-
-  on<Name extends keyof LastWriteMapEvents<Value>>(
-    name: Name,
-    listener: (about: LastWriteMapEvents<Value>[Name]) => void,
-    options?: unknown,
-  ): () => void {
-    checkNoOptions('on', options);
-    return this.#events.on(name, listener);
   }
 
   async close(options: unknown = undefined): Promise<void> {

@@ -1,3 +1,4 @@
+import type { Listenable } from '@engram/kernel/node';
 import type { MapStatus } from './map-status.js';
 import type { LiveMapEvents, SharedMapOptions } from './shared-map.js';
 
@@ -25,7 +26,7 @@ export interface LastWriteMapEvents<Value> extends Pick<LiveMapEvents, 'equal' |
  * A map that is kept equal in several processes, in which the later `set` or `delete` wins. Reads and writes are local, and need
  * no other process. Each read returns a copy of the value.
  */
-export interface LastWriteMap<Value> extends ReadonlyMap<string, Value>, AsyncDisposable {
+export interface LastWriteMap<Value> extends ReadonlyMap<string, Value>, Listenable, AsyncDisposable {
   /** `host:port` for the `peers` of other processes, or that of the swim node. */
   readonly address: string;
   /** Replaces the value of a key in every process. The value is JSON, and may be or contain a `Uint8Array`. */

@@ -1,6 +1,6 @@
 import type { Keyring } from '@engram/kernel/internal/node';
 import type { EngramError } from '@engram/kernel';
-import type { ServiceHost } from '@engram/kernel/node';
+import type { Listenable, ServiceHost } from '@engram/kernel/node';
 import type { GossipOptions } from '../core/index.js';
 import type { MapStatus } from './map-status.js';
 import type { SwimCarrier } from './swim-link.js';
@@ -67,7 +67,8 @@ export interface LiveMapEvents {
  * @typeParam Absent What `update` passes for a key without a value: undefined, unless the map has a data type.
  */
 export interface LiveMap<Value, Absent = undefined>
-  extends AsyncDisposable,
+  extends Listenable,
+    AsyncDisposable,
     Iterable<readonly [key: string, value: Value]> {
   /** `host:port` for the `peers` of other processes, or that of the swim node. */
   readonly address: string;

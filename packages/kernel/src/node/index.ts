@@ -6,6 +6,7 @@
 
 export { systemClock } from './system-clock.js';
 export { systemHost, type ServiceHost } from './service-host.js';
+export type { Listenable } from './listenable.js';
 export { runAsync } from './run-async.js';
 export { abortAfter } from './abort-after.js';
 export { sleep } from './sleep.js';

@@ -58,6 +58,7 @@ export { isProcessRunning, stopSignals, type StopSignal } from './system/process
 export { expandHome } from './system/paths.js';
 export { localShell, quoteCommand, type Shell } from './system/shell.js';
 export { CloseStack } from './close-stack.js';
+export { Emitter } from './emitter.js';
 export { atFixedRate } from './fixed-rate.js';
 export { framed, framePrefixBytes, FrameReader } from './frame-reader.js';
 export { LineSplitter, type Line } from './line-splitter.js';

@@ -10,7 +10,7 @@ import {
   type Random,
 } from '@engram/kernel';
 import { describeValue, wrongArgument } from '@engram/kernel/internal/core';
-import { checkSignal, emitWarning, printable, unlessAborted } from '@engram/kernel/internal/node';
+import { checkSignal, Emitter, emitWarning, printable, unlessAborted } from '@engram/kernel/internal/node';
 import { checkNoOptions } from '@engram/kernel/internal/options';
 import { isError } from '@engram/kernel/internal/realms';
 import type { ServiceHost } from '@engram/kernel/node';
@@ -104,7 +104,7 @@ interface Request {
 /**
  * Runs a core on real sockets. In addition to `SwimNode`, it has the methods that the transports and the seeds call.
  */
-export class SwimDriver<M> implements SwimNode<M> {
+export class SwimDriver<M> extends Emitter<SwimEvents<M>> implements SwimNode<M> {
   readonly cluster: ClusterId;
   readonly name: NodeId;
   readonly port: number;
@@ -144,6 +144,7 @@ export class SwimDriver<M> implements SwimNode<M> {
 
   /** Called by `createSwim`. */
   constructor(parts: SwimParts<M>) {
+    super((type, listener) => this.#listeners.on(type, listener));
     const { cluster, clusterId, name, address, generation, metadata, options, random, udp, tcp } = parts;
     this.#parts = parts;
     this.cluster = cluster;
@@ -339,11 +340,6 @@ export class SwimDriver<M> implements SwimNode<M> {
 
   changes(options?: Waiting): AsyncIterableIterator<Change<M>> {
     return this.#listeners.changes(signalOf('changes', options));
-  }
-
-  on<T extends SwimEventType>(type: T, listener: (event: SwimEvents<M>[T]) => void, options?: unknown): () => void {
-    checkNoOptions('on', options);
-    return this.#listeners.on(type, listener);
   }
 
   onMessage(listener: (message: MessageEvent) => void, options?: unknown): () => void {

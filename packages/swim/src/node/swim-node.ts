@@ -1,5 +1,5 @@
 import type { ClusterId, NodeId } from '@engram/kernel';
-import type { ServiceHost } from '@engram/kernel/node';
+import type { Listenable, ServiceHost } from '@engram/kernel/node';
 import type { Address, IdConflict } from '../core/index.js';
 import type { SwimMember, SwimMembers } from './membership/member-view.js';
 import type { FailedSeed } from './membership/seeds.js';
@@ -30,7 +30,7 @@ export type Payload = Uint8Array | string;
  * Asynchronous methods reject with an EngramError, or with the reason of the given signal. After `close` the error
  * is `shutting_down`. No input from the network causes an exception.
  */
-export interface SwimNode<M = Uint8Array> extends SwimRequests<M>, AsyncDisposable {
+export interface SwimNode<M = Uint8Array> extends SwimRequests<M>, Listenable, AsyncDisposable {
   readonly cluster: ClusterId;
   readonly name: NodeId;
   /** Where other nodes reach this one. It follows the machine's address if the node listens everywhere without `advertise`. */
