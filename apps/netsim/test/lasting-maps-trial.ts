@@ -1,6 +1,6 @@
-/** Shared maps over real swim, while one machine half fails and stays so. */
+/** Shared maps over real swim, while one machine half fails and stays so. Only some members have each map. */
 import { SimulatedMachine, Simulation } from '@engram/cluster/internal/simulation';
-import { openSharedMap, type SharedMapOptions } from '@engram/gossip';
+import { openSharedMap, type LastWriteMap, type SharedMapOptions } from '@engram/gossip';
 import { EngramError, type Random } from '@engram/kernel';
 import { networkConditionKinds, rulesOf, setFirewall } from '@engram/kernel/internal/lasting-conditions';
 import type { SimEnv } from '@engram/kernel/sim';
@@ -12,25 +12,34 @@ import { simulatedHost } from '../src/services/simulated-host.js';
 const limits = { outageMsMax: 30_000, falseClaimMsMax: 30_000, restMs: 8_000 };
 const watchMsMax = 60_000;
 const roundMs = 1_000;
+/** Longer than swim needs to declare a member dead. */
+const freezeMs = 15_000;
 /** The longest sync of a simulated disk, as a multiple of its usual one. */
 const syncFactorMax = 15;
 
-/** Writes the time under its own name once a round. Like a supervised process, it starts again if it cannot open. */
+/**
+ * A worker writes the time under its own name once a round, and a gateway lacks that map. Like a supervised process, a pod starts
+ * again if it cannot open.
+ */
 class Pod extends SimulatedMachine {
   map;
   swim;
+  /** The maps of the tenants that it serves. Nobody writes to them regularly, so only comparisons repair them. */
+  readonly tenants = new Map<string, LastWriteMap<number>>();
   /** Why the latest start failed. */
   refusal = 'it is opening';
   readonly options: SharedMapOptions;
+  readonly isGateway: boolean;
   readonly #trial: Trial;
 
-  constructor(trial: Trial, number: number) {
+  constructor(trial: Trial, number: number, isGateway: boolean) {
     super(trial.world, number, () => undefined, `127.0.0.${number}`);
     const { random } = trial;
     this.#trial = trial;
+    this.isGateway = isGateway;
     this.options = {
       // One of the first two keeps the content through a deploy, whichever is the victim.
-      ...((number <= 2 || random.chance(0.5)) && { directory: 'data' }),
+      ...((trial.pods.length < 2 || random.chance(0.5)) && { directory: 'data' }),
       ...random.pick([{}, {}, { intervalMs: 1_000, messageBytesMax: 2_000 }, { intervalMs: 10_000, answerMs: 2_000 }]),
     };
     this.switchOn();
@@ -38,6 +47,8 @@ class Pod extends SimulatedMachine {
 
   replace(): void {
     this.map = undefined;
+    this.swim = undefined;
+    this.tenants.clear();
     this.restart();
   }
 
@@ -46,7 +57,7 @@ class Pod extends SimulatedMachine {
     this.map = undefined;
     // A full disk makes a close reject.
     await map?.close().catch(() => undefined);
-    await swim.leave();
+    await swim?.leave();
     this.#trial.world.at(this.#trial.nowMs, () => this.replace());
   }
 
@@ -56,14 +67,15 @@ class Pod extends SimulatedMachine {
   }
 
   async #start(env: SimEnv): Promise<void> {
-    const { world, pods, hasMerge } = this.#trial;
-    const dns = simulatedDns(this, () => pods);
+    const { world, members, hasMerge } = this.#trial;
+    const dns = simulatedDns(this, () => members);
     const host = simulatedHost(this, env, world.network, dns);
-    const peers = pods.map(({ swimAddress }) => swimAddress);
+    const peers = members.map(({ swimAddress }) => swimAddress);
     try {
       const swim = await createSwim({ cluster: 'shop', name: this.id, listen: this.swimAddress, peers, host });
-      this.swim = swim;
       await swim.join();
+      this.swim = swim;
+      if (this.isGateway) return;
       const options = { ...this.options, swim };
       this.map = await (hasMerge ? openSharedMap<number>(Math.max, options) : openSharedMap(options));
     } catch (error) {
@@ -78,10 +90,47 @@ class Trial extends Simulation {
   readonly random: Random = this.world.random('lasting');
   readonly hasMerge = this.random.chance(0.5);
   readonly judge = new ServiceJudge(limits, () => this.nowMs);
+  /** The workers. */
   readonly pods: Pod[] = [];
+  /** The workers and the gateways. */
+  readonly members: Pod[] = [];
 
-  addPod(): void {
-    this.pods.push(new Pod(this, this.pods.length + 1));
+  addPod(isGateway = false): void {
+    const pod = new Pod(this, this.members.length + 1, isGateway);
+    this.members.push(pod);
+    if (!isGateway) this.pods.push(pod);
+  }
+
+  /** Two or three members open the map of each tenant, and one of each may close it again. Then one misses a write. */
+  async serveTenants(): Promise<void> {
+    const { random, members } = this;
+    await this.run(watchMsMax, () => members.every(({ swim }) => swim?.members.reachable.length === members.length));
+    const frozen = random.pick(members);
+    const others = members.filter((member) => member !== frozen);
+    for (const name of ['north', 'south']) {
+      const [writer, third] = random.shuffle(others) as [Pod, Pod];
+      for (const pod of random.shuffle([frozen, writer, ...(random.chance(0.5) ? [third] : [])]))
+        pod.tenants.set(name, await this.settle(openSharedMap<number>({ swim: pod.swim, name })));
+      await this.run(random.below(3_000));
+      if (!third.tenants.has(name) || random.chance(0.5)) continue;
+      await this.settle(third.tenants.get(name)!.close());
+      third.tenants.delete(name);
+    }
+    frozen.pause(freezeMs);
+    await this.run(freezeMs - 2 * roundMs);
+    for (const { id, tenants } of others) for (const map of tenants.values()) map.set(id, 1);
+    await this.run(2 * roundMs);
+    await this.run(limits.outageMsMax, () => this.#missedByTenants(frozen).length === 0, roundMs);
+    this.judge.violations.push(...this.#missedByTenants(frozen));
+  }
+
+  #missedByTenants(frozen: Pod): string[] {
+    const writers = this.members.filter((member) => member !== frozen);
+    return [...frozen.tenants].flatMap(([name, map]) =>
+      writers
+        .filter(({ id, tenants }) => tenants.has(name) && !map.has(id))
+        .map(({ id }) => `${frozen.id} was frozen, and its map ${name} lacks the write of ${id}`),
+    );
   }
 
   async watch(victim: Pod | undefined): Promise<void> {
@@ -152,14 +201,17 @@ const events: Record<string, Step> = {
 export async function lastingMapsTrial(seed: number): Promise<LastingResult> {
   const trial = new Trial(seed, 0);
   const { random, pods, judge } = trial;
-  for (let left = random.pick([3, 3, 3, 3, 4, 5]); left > 0; left--) trial.addPod();
+  const workers = random.pick([3, 3, 3, 3, 4, 5]);
+  const gateways = random.pick([0, 1, 3, 4]);
+  const roles = Array.from({ length: workers + gateways }, (_, at) => at >= workers);
+  for (const isGateway of random.shuffle(roles)) trial.addPod(isGateway);
   await trial.run(30_000, () => pods.every(({ map }) => map));
   pods[0]!.map.set('first', 1);
   await trial.run(roundMs);
   const [victim, other] = random.shuffle(pods) as [Pod, Pod];
   const condition = random.pick(Object.keys(conditions));
   const event = random.pick(Object.keys(events));
-  let story = `${condition} at ${victim.id} of ${pods.length}, ${trial.hasMerge ? 'with' : 'without'} a merge`;
+  let story = `${condition} at ${victim.id} of ${workers} workers beside ${gateways} gateways, ${trial.hasMerge ? 'with' : 'without'} a merge`;
 
   conditions[condition]!(trial, victim, other);
   await trial.watch(victim);
@@ -175,5 +227,6 @@ export async function lastingMapsTrial(seed: number): Promise<LastingResult> {
   // A slow disk ends with its last slow sync.
   if (diskSyncMs > 1) await trial.run(syncFactorMax * diskSyncMs);
   await trial.watch(undefined);
+  if (judge.violations.length === 0) await trial.serveTenants();
   return judge.result(`${story}, after its end`);
 }

@@ -1,6 +1,7 @@
 import { after, Driver } from '@engram/kernel';
 import { SimWorld, type SimEnv } from '@engram/kernel/sim';
-import { MapCore, neighboursOf, type MapEffect, type MapEvent } from '../src/core/map-core.js';
+import { neighboursOf } from '../src/core/holders.js';
+import { MapCore, type MapEffect, type MapEvent } from '../src/core/map-core.js';
 import { MapRecords } from '../src/core/map-records.js';
 import { codecOf } from '../src/node/value-codec.js';
 

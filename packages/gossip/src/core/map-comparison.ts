@@ -126,6 +126,11 @@ export class MapComparison {
     return [...this.#core.handle({ kind: 'peers', peers: this.#paced.admitted }, now), ...this.#admit(now)];
   }
 
+  /** These peers have turned out not to have the map. */
+  absent(names: ReadonlySet<string>): void {
+    this.#paced.absent(names);
+  }
+
   /** A comparison has brought records. */
   repaired(now: Instant): void {
     this.#paced.repaired(now);

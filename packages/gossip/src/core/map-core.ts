@@ -8,6 +8,7 @@ import { DeltaPeers } from './delta-peers.js';
 import { EarlyDeltas } from './early-deltas.js';
 import { decodeMessage, type Part } from './gossip-messages.js';
 import type { GossipEffect, GossipOptions } from './gossip.js';
+import type { Peers } from './holders.js';
 import { baseOf, earlier, MapComparison } from './map-comparison.js';
 import { isMapTree, plainTree, type Change, type MapTree, type RecordId } from './map-trees.js';
 import { encodeNotices, noticeOf, readTree, routeOf, type Notice, type Route } from './push-messages.js';
@@ -23,13 +24,7 @@ export type MapEvent =
   | { readonly kind: 'opening' }
   /** The result of a `call`. */
   | { readonly kind: 'called'; readonly to: string; readonly number: number; readonly outcome: Outcome }
-  /** Changes are pushed to all `peers`. `compared` are those of them with which this process begins comparisons. */
-  | {
-      readonly kind: 'peers';
-      readonly peers: readonly string[];
-      readonly compared: readonly string[];
-      readonly routeless?: readonly string[] | undefined;
-    }
+  | ({ readonly kind: 'peers' } & Peers)
   | { readonly kind: 'received'; readonly from: string; readonly bytes: Uint8Array }
   /** The result of a `push`. */
   | { readonly kind: 'pushed'; readonly to: string; readonly isDelivered: boolean }
@@ -90,6 +85,7 @@ export class MapCore implements Core<MapEvent, MapEffect> {
   readonly #queue: PushQueue;
   readonly #copies: Copies;
   #listed = new Set<string>();
+  #absent: ReadonlySet<string> = new Set();
   #compared: readonly string[] = [];
   /** Processes that list this one, and are not listed here. They get pushes until these fail. */
   readonly #callers = new Set<string>();
@@ -144,7 +140,7 @@ export class MapCore implements Core<MapEvent, MapEffect> {
     return this.#queue.isSettled;
   }
 
-  /** The processes that get pushes: the listed ones, and those that list this one. */
+  /** The listed processes, and those that list this one. */
   get peers(): readonly string[] {
     return [...this.#listed, ...this.#callers];
   }
@@ -181,6 +177,8 @@ export class MapCore implements Core<MapEvent, MapEffect> {
       case 'peers':
         for (const name of event.peers) if (!this.#listed.has(name)) this.#notify(name, ['hello']);
         this.#listed = new Set(event.peers);
+        this.#absent = event.absent ?? new Set();
+        this.#comparison.absent(this.#absent);
         this.#compared = event.compared;
         this.#copies.setRouteless(event.routeless ?? []);
         this.#queue.setDistant(event.peers.filter((name) => !event.compared.includes(name)));
@@ -259,9 +257,10 @@ export class MapCore implements Core<MapEvent, MapEffect> {
     const targets = new Set(this.peers);
     // A process that only lists this one is no source: it may be the one that waits for this map.
     this.#copies.setPeers(this.#copies.phase === 'opening' ? this.#listed : targets, now);
-    this.#queue.setPeers(targets);
-    this.#deltaPeers.keepOnly(targets);
-    this.#time?.keepOnly(targets);
+    const holders = targets.difference(this.#absent);
+    this.#queue.setPeers(holders);
+    this.#deltaPeers.keepOnly(holders);
+    this.#time?.keepOnly(holders);
   }
 
   #received(from: string, message: Uint8Array, now: Instant): void {
@@ -540,16 +539,4 @@ const isNews = ({ isDropped, isQuiet }: Change): boolean => !isDropped && !isQui
 function partsOf(bytes: Uint8Array): readonly Part[] {
   const decoded = decodeMessage(bytes);
   return decoded.kind === 'parts' ? decoded.parts : [];
-}
-
-/**
- * The peers at the distances 1, 2, 4 … after this process, by name. If all know each other, these few connect them, and a
- * new process is not sent the whole map by everybody.
- */
-export function neighboursOf(self: string, peers: readonly string[]): readonly string[] {
-  const ring = [...peers, self].sort();
-  const neighbours: string[] = [];
-  for (let distance = 1; distance < ring.length; distance *= 2)
-    neighbours.push(ring[(ring.indexOf(self) + distance) % ring.length]!);
-  return neighbours;
 }

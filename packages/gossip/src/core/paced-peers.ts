@@ -42,6 +42,12 @@ export class PacedPeers {
     if (name === this.#admitted.at(-1)) this.#nextAt = undefined;
   }
 
+  /** Nothing is on its way from a peer that lacks the map. */
+  absent(names: ReadonlySet<string>): void {
+    const last = this.#admitted.at(-1);
+    if (last !== undefined && names.has(last)) this.equal(last);
+  }
+
   nextWake(): Instant | undefined {
     return this.#waiting.length > 0 ? this.#nextAt : undefined;
   }

@@ -42,7 +42,12 @@ test('the addresses of a name become peers when it gets several, and stay while 
   const link = await HttpLink.open('map', { peers: ['api:1'] }, clock, lookup);
   onTestFinished(() => link.close());
   const lists: string[] = [];
-  link.start({ received() {}, maySend: () => true, peersChanged: (peers) => lists.push(peers.join()), refused() {} });
+  link.start({
+    received() {},
+    maySend: () => true,
+    peersChanged: ({ peers }) => lists.push(peers.join()),
+    refused() {},
+  });
   for (let round = 0; round < 3; round++) {
     clock.advance(10_000);
     await new Promise(setImmediate);

@@ -122,7 +122,7 @@ export class HttpLink implements Link {
 
   #reportPeers(): void {
     this.#peers = this.#names.all.filter((peer) => peer !== this.address);
-    this.#listener?.peersChanged(this.#peers, this.#peers);
+    this.#listener?.peersChanged({ peers: this.#peers, compared: this.#peers });
   }
 
   #refresh(): void {

@@ -1,4 +1,5 @@
 import type { Outcome } from '../core/contacts.js';
+import type { Peers } from '../core/holders.js';
 
 /** Other processes would refuse a larger message. It has room for the largest value. */
 export const messageBytesMax = 16 * 1024 * 1024;
@@ -7,11 +8,7 @@ export const requestMs = 10_000;
 /** What a link tells its map. */
 export interface LinkListener {
   received(from: string, message: Uint8Array): void;
-  /**
-   * @param compared Those of the peers with which the map begins comparisons.
-   * @param routeless Further processes that run, and that no connection reaches.
-   */
-  peersChanged(peers: readonly string[], compared: readonly string[], routeless?: readonly string[]): void;
+  peersChanged(peers: Peers): void;
   /** Resolves with whether the messages made so far may leave this process. Never rejects. */
   maySend(): boolean | Promise<boolean>;
   /** A peer cannot be kept equal. */

@@ -225,10 +225,10 @@ export class MapDriver {
         if (this.#time.hasStep) this.timeMs();
       },
       maySend: () => this.#maySend(),
-      peersChanged: (peers, compared, routeless) => {
-        this.#listed = peers;
-        for (const peer of peers) this.#handle.met?.(peer);
-        this.#dispatch({ kind: 'peers', peers, compared, routeless });
+      peersChanged: (peers) => {
+        this.#listed = peers.peers;
+        for (const peer of this.#listed) this.#handle.met?.(peer);
+        this.#dispatch({ kind: 'peers', ...peers });
         this.#watch.keepOnly(this.#core.peers);
       },
       refused: (peer, reason) => this.report(peer, reason),

@@ -67,14 +67,16 @@ test.each(['is overtaken by a write', 'fails'])(
     });
     const wasSynced: Record<string, boolean> = {};
     let isPeerUp = false;
+    const down = Object.assign(new Error('the peer is down'), { code: 'connection_refused' });
     const swim = carrier((bytes) => {
-      if (!isPeerUp) throw Object.assign(new Error('the peer is down'), { code: 'route_not_found' });
+      if (!isPeerUp) throw down;
       for (const key of ['first', 'second'])
         if (Buffer.from(bytes).includes(key)) wasSynced[key] ??= syncs.at(-1)![1].includes(key);
     });
     const map = await openSharedMap<number>(Math.max, { directory, swim });
     onTestFinished(async () => {
       isPeerUp = false;
+      down.code = 'route_not_found';
       await map.close();
       rmSync(directory, { recursive: true });
     });

@@ -3,7 +3,7 @@ import { describeValue } from '@engram/kernel/internal/core';
 import type { HostParts } from '@engram/kernel/internal/node';
 import type { ServiceHost } from '@engram/kernel/node';
 import type { Outcome } from '../core/contacts.js';
-import { neighboursOf } from '../core/map-core.js';
+import { Holders } from '../core/holders.js';
 import { messageBytesMax, requestMs, type Link, type LinkListener } from './link.js';
 import { SendWindow } from './send-window.js';
 import { TurnBudget } from './turn-budget.js';
@@ -46,7 +46,7 @@ const outcomes: Partial<Record<string, Outcome>> = {
   unavailable: 'unanswered',
 };
 
-/** Carries messages as requests of a swim node, under a topic of the map's own. The members are the peers. */
+/** Carries messages as requests of a swim node, under a topic of the map's own. The members are the peers, and any of them may lack the map. */
 export class SwimLink implements Link {
   readonly name: string;
   readonly listsOthers = true;
@@ -57,6 +57,9 @@ export class SwimLink implements Link {
   readonly #incomplete = new Map<string, { readonly chunks: Uint8Array[]; bytes: number }>();
   readonly #stops: (() => void)[] = [];
   readonly #budget: TurnBudget;
+  readonly #host: HostParts;
+  readonly #holders: Holders;
+  #isReportDue = false;
   #listener: LinkListener | undefined;
 
   constructor(name: string, swim: SwimCarrier, host: HostParts) {
@@ -69,6 +72,8 @@ export class SwimLink implements Link {
       throw new OptionsError('name', `must have at most ${nameBytesMax} bytes for a map over swim`);
     this.name = name;
     this.#swim = swim;
+    this.#host = host;
+    this.#holders = new Holders(swim.name);
     this.#budget = new TurnBudget(host);
     this.#topic = `gossip/${name}`;
   }
@@ -99,7 +104,9 @@ export class SwimLink implements Link {
     this.#windows.set(to, window);
     // A member puts together one message of each sender at a time, and any other chunk ends it.
     await window.enter(message.length > chunkBytesMax);
+    const messages = this.#holders.messagesOf(to);
     const outcome = await this.#sendChunks(to, message);
+    if (outcome === 'absent' && this.#holders.foundAbsent(to, messages)) this.#reportSoon();
     window.leave();
     if (window.isEmpty) this.#windows.delete(to);
     return outcome;
@@ -115,8 +122,21 @@ export class SwimLink implements Link {
   #membersChanged(): void {
     const peers = this.#swim.members.reachable.map(({ name }) => name).filter((name) => name !== this.self);
     for (const name of this.#incomplete.keys()) if (!peers.includes(name)) this.#incomplete.delete(name);
+    this.#holders.setMembers(peers);
+    this.#reportPeers();
+  }
+
+  /** The answers of many members share one report. */
+  #reportSoon(): void {
+    if (this.#isReportDue) return;
+    this.#isReportDue = true;
+    this.#host.clock.soon(() => this.#isReportDue && this.#reportPeers());
+  }
+
+  #reportPeers(): void {
+    this.#isReportDue = false;
     const routeless = this.#swim.members.all?.filter(({ unreachable }) => unreachable).map(({ name }) => name);
-    this.#listener?.peersChanged(peers, neighboursOf(this.self, peers), routeless);
+    this.#listener?.peersChanged({ ...this.#holders.peers, routeless });
   }
 
   async #sendChunks(to: string, message: Uint8Array): Promise<Outcome> {
@@ -154,6 +174,8 @@ export class SwimLink implements Link {
     message.bytes += chunk.length - headerBytes;
     if (message.bytes < length) return void this.#incomplete.set(from, message);
     await this.#budget.admit(length);
+    // A member that copies the map must get the pushes from now on.
+    if (this.#holders.heardFrom(from)) this.#reportPeers();
     this.#listener?.received(from, Buffer.concat(message.chunks));
   }
 }
