@@ -1,7 +1,9 @@
 /** Nodes that run and open connections, but take none. */
 import { rulesOf, setFirewall } from '@engram/kernel/internal/lasting-conditions';
 import { expect, test } from 'vitest';
+import { seeds } from '../../../../tools/testing/test-tier.js';
 import { formed } from './payload-cluster.js';
+import { TestCluster } from './test-cluster.js';
 
 const keys = Array.from({ length: 12 }, (_, number) => `key ${number}`);
 const primariesOf = ({ nodes }) =>
@@ -48,4 +50,16 @@ test('no primary is replaced if no node takes connections', async () => {
   for (const machine of cluster.nodes) void machine.within(appendAll);
   await cluster.run(20_000);
   expect(cluster.nodes[0].node.driver.map().version).toBe(version);
+});
+
+test('a primary that nobody can call is replaced although an external engine still gives it a lease @slow', async () => {
+  const cluster = await TestCluster.formed({ seed: seeds(1)[0], nodes: 3, partitions: 6, isExternal: true });
+  setFirewall(cluster.world, rulesOf({ kind: 'deaf-tcp', node: 'n1' }));
+  void cluster.nodes[1].within(appendAll);
+  await cluster.run(15_000);
+  const { version, table } = cluster.agreed;
+  expect(table.map(({ primary }) => primary)).not.toContain('n1');
+  expect(failuresIn(await cluster.sim.settle(cluster.nodes[1].within(appendAll)))).toEqual([]);
+  await cluster.run(20_000);
+  expect(cluster.agreed.version).toBe(version);
 });
