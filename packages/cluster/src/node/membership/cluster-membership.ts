@@ -284,8 +284,10 @@ export class ClusterMembership {
       const isPassing = error instanceof EngramError && (error.code === 'disk_full' || error.code === 'overloaded');
       if (!isPassing || this.#lackOfRoom === undefined) this.#options.log.error({ clusterId, err: error }, reason);
       this.#lackOfRoom = isPassing ? reason : undefined;
-      if (isPassing)
-        return void after(this.#clock, fullDiskPauseMs, () => void this.#replicate(clusterId, founded, how));
+      if (isPassing) {
+        after(this.#clock, fullDiskPauseMs, () => void this.#replicate(clusterId, founded, how));
+        return;
+      }
       this.#failure = reason;
       this.#needsRestart ||= replicationFailureOf(error).needsRestart;
     }
