@@ -305,6 +305,18 @@ test.each([
   expect(statuses(await trial.expectTrueAccounts())).toEqual(Array(3).fill('degraded degraded true'));
 });
 
+test('a node whose port refuses new connections learns from the others that the cluster is degraded', async () => {
+  const trial = await Trial.of(3);
+  await trial.account('n1');
+  setFirewall(trial.cluster.world, rulesOf({ kind: 'refuses', node: 'n1', port: 50051 }));
+  trial.machine('n2').restart();
+  await trial.cluster.run(settleMs);
+  expect(await trial.account('n1')).toMatchObject({
+    clusterStatus: 'degraded',
+    reasons: [expect.stringMatching(/^node n\d cannot connect to node n1$/)],
+  });
+});
+
 test('nodes whose reports come late are not taken for failed', async () => {
   const trial = await Trial.of(3);
   for (const id of ['n2', 'n3']) trial.node(id).replicated.answerCall(reportMethod, () => new Promise(() => {}));

@@ -20,7 +20,7 @@ import {
   type DataDirectory,
   type Host,
 } from '@engram/cluster/internal/node';
-import { nowMs, type Clock, type Log } from '@engram/kernel';
+import { nowMs, type Clock, type Log, type NodeId } from '@engram/kernel';
 import { guardedFiles, guardOfLock, CloseStack, within } from '@engram/kernel/internal/node';
 import type { StoreDatabase } from '@engram/memory';
 import { Accountant } from './account/accountant.js';
@@ -184,16 +184,14 @@ export function openNode(machine: NodeHost, options: OpenNodeOptions): Promise<O
 
     const purges = stack.use(openPurges(engine, driver, host));
     const { service, ...routing } = options.routing;
+    // Membership knows a new node earlier. For one that it suspects, replication knows more.
+    const isCalled = (node: NodeId): boolean => {
+      const state = reported.stateOf(node);
+      return state === 'alive' || (state === 'suspect' && driver.isHeard(node));
+    };
     const routed = new RoutedEngine(options.around?.followRecalls(engine) ?? engine, {
       ...routing,
-      cluster: {
-        ...clusterViewOf(driver, clusterId),
-        // Membership knows a new node earlier. For one that it suspects, replication knows more.
-        isAlive: (node) => {
-          const state = reported.stateOf(node);
-          return state === 'alive' || (state === 'suspect' && driver.isHeard(node));
-        },
-      },
+      cluster: { ...clusterViewOf(driver, clusterId), isAlive: isCalled },
       partitionOf: settings.replication.partitionOf,
       requests: options.around?.followRequests(requests) ?? requests,
       addressOf: (node) => driver.addressOf(node, service),
@@ -202,7 +200,7 @@ export function openNode(machine: NodeHost, options: OpenNodeOptions): Promise<O
       random: host.random.fork('routing'),
       clock: host.clock,
     });
-    const peers = { driver, requests, clock: host.clock };
+    const peers = { driver, requests, clock: host.clock, isCalled };
     const accountant = new Accountant({ engine, membership, placement: driver, peers });
     return { engine, ram, membership, purges, accountant, cluster, replicated: driver, requests, routed, close };
   });

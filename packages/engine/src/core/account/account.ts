@@ -5,7 +5,7 @@
 import type { NodeId, SpaceId } from '@engram/kernel';
 import type { SpacePolicy } from '@engram/memory';
 import type { Facts, Standing } from './facts.js';
-import { presentScene, sceneWithout } from './scenes.js';
+import { isSound, presentScene, sceneWithout } from './scenes.js';
 import { areSame, served, serviceOf, worstOf, type Outcomes, type Scene, type Service } from './service.js';
 import { subjectsOf, unindexedIn, type CountedSubject } from './subjects.js';
 import { limitInWords, lossesInWords, outcomesInWords } from './words.js';
@@ -179,9 +179,6 @@ function foundFaults(scene: Scene, limits: readonly Limit[], partitions: number)
   if (layout.table === undefined) return [];
   const holders = layout.table.flatMap(({ primary, followers }) => [primary, ...followers]);
   const running = [...scene.facts.nodes].flatMap(([node, { kind }]) => (kind === 'absent' ? [] : [node]));
-  return [...new Set([...layout.voters, ...holders, ...running])].sort().flatMap((node) => {
-    const report = scene.reports.get(node);
-    const counts = report?.hasQuorum === true && report.disk === undefined;
-    return counts ? [] : (scene.faultOf(node) ?? []);
-  });
+  const members = [...new Set([...layout.voters, ...holders, ...running])].sort();
+  return members.filter((node) => !isSound(scene, node)).flatMap((node) => scene.faultOf(node) ?? []);
 }

@@ -49,7 +49,8 @@ export interface NodeReport {
 
 /** A node as the node that gives the account finds it. */
 export type NodeFacts =
-  | { readonly kind: 'reached'; readonly report: NodeReport }
+  /** `isLate`: the node renews its lease and takes connections, but its report is overdue, and so is assumed. */
+  | { readonly kind: 'reached'; readonly report: NodeReport; readonly isLate?: boolean }
   /** Membership does not have it as alive. */
   | { readonly kind: 'absent'; readonly hasLeft: boolean }
   /** Membership has it as alive, but a call to it fails. */

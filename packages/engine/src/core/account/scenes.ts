@@ -57,7 +57,21 @@ function faultOf(facts: Facts, reports: ReadonlyMap<NodeId, NodeReport>, id: Nod
   const { hasQuorum, isInMinorityMode, disk } = node.report;
   if (!hasQuorum) return `${noLease} ${whyNoQuorum(facts, reports)}`;
   if (disk !== undefined) return `node ${id} takes no stores, because ${disk.reason}`;
+  if (node.isLate === true) return `node ${id} responds late to node ${facts.self}`;
+  const [caller] = callersFailing(reports, id);
+  if (caller !== undefined) return `node ${caller} cannot connect to node ${id}`;
   return isInMinorityMode ? `node ${id} is in minority mode` : undefined;
+}
+
+/** Whether a node holds a lease, can write, and can be called in time by every node that holds one. Minority mode is no fault. */
+export function isSound({ facts, reports }: Scene, id: NodeId): boolean {
+  const node = facts.nodes.get(id);
+  if (node?.kind !== 'reached' || node.isLate === true) return false;
+  return node.report.hasQuorum && node.report.disk === undefined && callersFailing(reports, id).length === 0;
+}
+
+function callersFailing(reports: ReadonlyMap<NodeId, NodeReport>, id: NodeId): readonly NodeId[] {
+  return [...reports].filter(([, report]) => report.hasQuorum && report.uncallable.includes(id)).map(([from]) => from);
 }
 
 /** Whether the voters that cannot call a node leave it no majority, while they have one themselves. */

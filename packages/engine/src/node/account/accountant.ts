@@ -18,9 +18,11 @@ export interface AccountantParts {
   readonly placement: PlacementView;
   /** Absent where there is no other node to ask. */
   readonly peers?: {
-    readonly driver: Pick<ClusterDriver, 'answerCall' | 'core' | 'isHeard' | 'leads' | 'links'>;
+    readonly driver: Pick<ClusterDriver, 'answerCall' | 'core' | 'leads' | 'links'>;
     readonly requests: Pick<PeerRequests, 'probe'>;
     readonly clock: Clock;
+    /** Whether the router would call a node. */
+    isCalled(node: NodeId): boolean;
   };
 }
 
@@ -57,7 +59,7 @@ export class Accountant {
   }
 
   async #account(waitMs: number): Promise<Account> {
-    const asked = this.#others().filter((node) => this.#isAlive(node));
+    const asked = this.#others().filter((node) => this.#isCalled(node));
     const [answers, unled] = await Promise.all([this.#reports?.of(asked, waitMs), this.#unled()]);
     const own = ownReport(this.#parts, unled);
     const self = this.#parts.engine.nodeId;
@@ -65,11 +67,7 @@ export class Accountant {
     const reports = [own, ...(answers?.values() ?? [])].filter((answer) => typeof answer === 'object');
     const leased = new Set(reports.flatMap((report) => report.leased));
     for (const node of this.#others()) nodes.set(node, this.#factsOf(node, own, answers?.get(node), leased.has(node)));
-    const late = asked.filter((node) => answers?.get(node) === 'silent' && nodes.get(node)?.kind === 'reached');
-    const known = standingOf(this.#parts);
-    const delays = late.map((node) => `node ${node} has not responded within ${answerMs / 1_000} s`);
-    const standing = { ...known, clusterFaults: [...known.clusterFaults, ...delays] };
-    return accountOf({ self, standing, layout: this.#layout(), nodes });
+    return accountOf({ self, standing: standingOf(this.#parts), layout: this.#layout(), nodes });
   }
 
   /** The readiness of the account alone, for which no other node is asked. */
@@ -82,19 +80,18 @@ export class Accountant {
     return (placement.map()?.roster ?? []).map(({ id }) => id).filter((id) => id !== engine.nodeId);
   }
 
-  /** Whether the router would call the node. */
-  #isAlive(node: NodeId): boolean {
-    const state = this.#parts.membership.stateOf(node);
-    return state === 'alive' || (state === 'suspect' && this.#parts.peers?.driver.isHeard(node) === true);
+  #isCalled(node: NodeId): boolean {
+    const { peers, membership } = this.#parts;
+    return peers?.isCalled(node) ?? membership.stateOf(node) === 'alive';
   }
 
   #factsOf(node: NodeId, own: NodeReport, answer: PeerAnswer | undefined, renewsLease: boolean): NodeFacts {
     const { membership, engine } = this.#parts;
-    if (!this.#isAlive(node)) return { kind: 'absent', hasLeft: membership.stateOf(node) === 'left' };
+    if (!this.#isCalled(node)) return { kind: 'absent', hasLeft: membership.stateOf(node) === 'left' };
     const isOnlyLate = renewsLease && !own.uncallable.includes(node) && !own.unheard.includes(node);
     if (answer === 'silent' && !isOnlyLate) return { kind: 'silent' };
     const report = typeof answer === 'object' ? answer : assumedReport(own, engine.nodeId, membership.node(node));
-    return { kind: 'reached', report };
+    return { kind: 'reached', report, isLate: answer === 'silent' };
   }
 
   #unled(): Promise<readonly number[]> {
