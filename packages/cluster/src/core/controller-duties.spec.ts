@@ -17,7 +17,7 @@ test.each([
     const ports = {
       id,
       neighbours: { isCountedOn: () => true },
-      signs: { isCutOff: () => false, declines: () => false },
+      signs: { isCutOff: () => false, isCutOffFor: () => false, declines: () => false },
       room: { cannotWrite: () => false, cannotWriteFor: () => false },
       writer: { change: (_content, voters) => proposed.push(...voters) },
       isSilent: (node) => node === silent,
@@ -40,7 +40,13 @@ function dutiesOf(id, map, seen = {}, failovers = { startFor() {}, spareAllBut()
     {
       id,
       neighbours,
-      signs: { areNone: true, has: () => false, isCutOff: () => false, declines: () => false },
+      signs: {
+        areNone: true,
+        has: () => false,
+        isCutOff: () => false,
+        isCutOffFor: () => false,
+        declines: () => false,
+      },
       room: { cannotWrite: () => false, cannotWriteFor: () => false },
       targets: { standingOf() {}, endBackOffs: () => done.push('end back-offs') },
       outbox: { send: (to, { kind }) => done.push(`${kind} to ${to}`) },

@@ -113,7 +113,7 @@ export class ControllerDuties {
     const change = removal ?? withProven(map, (id) => this.#vouchedFor.includes(id)) ?? withCopiesReached(map);
     if (change) return writer.change(change, undefined, now);
     this.#vouchedFor = [];
-    this.#planMoves(map, (id) => isLost(id) || this.#staysFull(id, now), now);
+    this.#planMoves(map, (id) => isLost(id) || this.#staysUnusable(id, now), now);
   }
 
   /** Proposes the steps that primaries have sent, with the next voters. Returns whether there were any. */
@@ -138,10 +138,13 @@ export class ControllerDuties {
     return (id) => relieved.includes(id);
   }
 
-  /** The replicas of a node that cannot write fall behind, and count toward no quorum. Named members keep their seats. */
-  #staysFull(node: NodeId, now: Instant): boolean {
-    const { seating, stabilizationMs } = this.#options;
-    return !seating && this.#ports.room.cannotWriteFor(stabilizationMs, node, now);
+  /** Whether a node runs, but its replicas have counted toward no quorum for long. Named members keep their seats. */
+  #staysUnusable(node: NodeId, now: Instant): boolean {
+    const { seating, stabilizationMs, lostMs } = this.#options;
+    const { room, signs } = this.#ports;
+    if (seating) return false;
+    const staysCutOff = signs.isCutOffFor(lostMs, node, now) && !signs.declines(node);
+    return staysCutOff || room.cannotWriteFor(stabilizationMs, node, now);
   }
 
   /** Adds the moves away from vacating nodes that can begin after a change, which saves another one. */

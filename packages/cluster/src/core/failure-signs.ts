@@ -49,6 +49,11 @@ export class FailureSigns {
     return this.#cutOff.has(node);
   }
 
+  /** Whether a node is cut off, and has had no lease for at least `ms`. */
+  isCutOffFor(ms: number, node: NodeId, now: Instant): boolean {
+    return this.#cutOff.has(node) && this.#ports.coordinator.withoutLeaseForMs(node, now) >= ms;
+  }
+
   /** Whether a node wants to be primary of nothing. */
   declines(node: NodeId): boolean {
     return this.#declining.has(node);

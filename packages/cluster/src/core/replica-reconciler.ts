@@ -13,6 +13,8 @@ import { MoveWatch } from './move-watch.js';
 /** What the reconciler needs from the cluster node. */
 export interface ReconcilerPorts extends HandoverPorts {
   lackOfRoom(node: NodeId): LackOfRoom | undefined;
+  /** Whether replication has heard nothing from a node for long, although membership may. @default false */
+  isSilent?(node: NodeId): boolean;
   /** A number that grows while a node receives its replica of a partition. */
   progressOf(node: NodeId, partition: number): number;
   /** As in `EmptyPartitionPorts`. */
@@ -194,7 +196,7 @@ export class ReplicaReconciler {
     if (leaver !== undefined)
       return this.#removeReplica(
         leaver,
-        replicas.every((id) => this.#ports.isAlive(id)) ? 'all' : 'quorum',
+        replicas.every((id) => this.#ports.isAlive(id) && !this.#ports.isSilent?.(id)) ? 'all' : 'quorum',
         this.#ports.isAlive(leaver) && !isVacating(nodeIn(map, leaver)) ? partingMs : 0,
         partition,
         placement,

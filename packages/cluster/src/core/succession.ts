@@ -53,6 +53,7 @@ export class Succession {
       isRetiring: (node) => neighbours.isRetiring(node),
       isDispensable: (node) => neighbours.isDispensable(node),
       lackOfRoom: (node) => room.lackOf(node),
+      isSilent: (node) => replicas.core?.isSilent(node, unheardMs, ports.now()) === true,
       progressOf: (node, partition) => replicas.core?.progressOf(partition, node) ?? 0,
       follows: (node, partition) =>
         replicas.core?.hasFollower(partition, node) === true &&

@@ -1,5 +1,6 @@
 /** Nodes that run and open connections, but take none. */
 import { rulesOf, setFirewall } from '@engram/kernel/internal/lasting-conditions';
+import { replicasOf } from '@engram/placement/internal/core';
 import { expect, test } from 'vitest';
 import { seeds } from '../../../../tools/testing/test-tier.js';
 import { formed } from './payload-cluster.js';
@@ -63,3 +64,20 @@ test('a primary that nobody can call is replaced although an external engine sti
   await cluster.run(20_000);
   expect(cluster.agreed.version).toBe(version);
 });
+
+test.each(['no-tcp', 'deaf-tcp', 'no-dial'])(
+  'the replicas of a node under %s move once it would count as lost, and return when that ends @slow',
+  async (kind) => {
+    const options = { seed: seeds(1)[0], nodes: 4, partitions: 4, stabilizationMs: 500, lostMs: 20_000 };
+    const cluster = await TestCluster.formed(options);
+    await cluster.sim.settle(cluster.nodes[1].within(appendAll));
+    await cluster.run(3_000);
+    const holds = () => cluster.agreed.table.some((placement) => replicasOf(placement).includes('n1'));
+    setFirewall(cluster.world, rulesOf({ kind, node: 'n1' }));
+    expect(await cluster.until(() => !holds(), 19_000)).toBe(false);
+    expect(await cluster.until(() => !holds() && cluster.isSettled, 20_000), cluster.described()).toBe(true);
+    expect(failuresIn(await cluster.sim.settle(cluster.nodes[1].within(appendAll)))).toEqual([]);
+    setFirewall(cluster.world, []);
+    expect(await cluster.until(holds, 30_000)).toBe(true);
+  },
+);
