@@ -14,7 +14,7 @@ export interface Counts {
 interface Sender {
   readonly name: string;
   emitted: number;
-  /** Whether it has closed its server. One that was killed may have lost its last messages. */
+  /** Whether it has closed its server. One that was killed may have lost its last messages, unless another process has them. */
   hasClosed: boolean;
 }
 
@@ -28,6 +28,8 @@ interface Client {
 interface Service {
   readonly sender: Sender;
   client: Client | undefined;
+  /** The last message of each sender that any client of this process has heard. */
+  readonly heard: Map<Sender, number>;
   emit(): void;
   ready(): Promise<unknown>;
   close(): Promise<void>;
@@ -64,12 +66,13 @@ export async function runSocketIoTrial(bus: Bus, options: SimulateServiceOptions
 function socketIoTest(bus: Bus, isCalm: boolean, counts: Counts): ServiceTest<Service> {
   const senders: Sender[] = [];
 
-  function hear(client: Client, packet: string): void {
+  function hear(service: Service, client: Client, packet: string): void {
     const [, at, number] = JSON.parse(packet.slice(1)) as [string, number, number];
     const sender = senders[at]!;
     const last = client.last.get(sender) ?? 0;
     if (number > last + 1) client.problem ??= `has ${number} of ${sender.name} after ${last}`;
     client.last.set(sender, Math.max(last, number));
+    service.heard.set(sender, number);
     counts.heard++;
   }
 
@@ -80,7 +83,10 @@ function socketIoTest(bus: Bus, isCalm: boolean, counts: Counts): ServiceTest<Se
       if (!isStarting()) counts.reconnections++;
       connect(io, service, isStarting);
     }
-    const socket = { conn: { close }, client: { writeToEngine: ([packet]: string[]) => hear(client, packet!) } };
+    const socket = {
+      conn: { close },
+      client: { writeToEngine: ([packet]: string[]) => hear(service, client, packet!) },
+    };
     io.sockets.sockets.set('client', socket as never);
     void io.sockets.adapter.addAll('client', new Set(['client']));
     service.client = client;
@@ -99,6 +105,7 @@ function socketIoTest(bus: Bus, isCalm: boolean, counts: Counts): ServiceTest<Se
       const service: Service = {
         sender,
         client: undefined,
+        heard: new Map(),
         emit: () => void (isClosing || io.emit('number', at, ++sender.emitted)),
         ready,
         async close() {
@@ -124,6 +131,11 @@ function socketIoTest(bus: Bus, isCalm: boolean, counts: Counts): ServiceTest<Se
             client.last.get(sender) ?? 0,
             sender.emitted,
             `the client of ${own.name} lacks messages of ${sender.name}`,
+          );
+        for (const [sender, number] of services.flatMap(({ heard }) => [...heard]))
+          assert.ok(
+            (client.last.get(sender) ?? 0) >= number,
+            `the client of ${own.name} lacks ${number} of ${sender.name}, which another process has got`,
           );
       }
     },

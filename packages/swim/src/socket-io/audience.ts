@@ -4,8 +4,9 @@ export interface Listed {
   readonly generation?: number;
 }
 
+/** `replaced` follows `forgotten` if another process has taken the name of a member that was present. */
 export type AudienceChange =
-  | { readonly kind: 'met' | 'away' | 'forgotten'; readonly name: string }
+  | { readonly kind: 'met' | 'away' | 'replaced' | 'forgotten'; readonly name: string }
   | { readonly kind: 'returned'; readonly name: string; readonly awayMs: number };
 
 interface Entry {
@@ -24,17 +25,22 @@ export class Audience {
   readonly #entries = new Map<string, Entry>();
   /** Members that were away for longer than lines wait, the oldest first. */
   readonly #givenUp = new Map<string, Entry>();
-  /** When a member last went that is known to have ended. */
-  #goneAtMs = -Infinity;
+  /** For members of which a process is known to have ended, when the last one went. The oldest come first. */
+  readonly #endedAtMs = new Map<string, number>();
 
   has(name: string): boolean {
     return this.#entries.has(name);
   }
 
-  /** Whether a member has gone at that time or later, and has not returned. */
-  hasLostSince(ms: number): boolean {
-    const entries = [...this.#entries.values(), ...this.#givenUp.values()];
-    return this.#goneAtMs >= ms || entries.some(({ awaySinceMs }) => awaySinceMs !== undefined && awaySinceMs >= ms);
+  /** When a process of the member last went without returning. */
+  goneAtMs(name: string): number | undefined {
+    return (this.#entries.get(name) ?? this.#givenUp.get(name))?.awaySinceMs ?? this.#endedAtMs.get(name);
+  }
+
+  /** The members of which a process has gone at that time or later, and has not returned. */
+  goneSince(ms: number): readonly string[] {
+    const names = new Set([...this.away, ...this.#givenUp.keys(), ...this.#endedAtMs.keys()]);
+    return [...names].filter((name) => this.goneAtMs(name)! >= ms);
   }
 
   /** Takes the reachable members, and returns what has changed. */
@@ -62,7 +68,7 @@ export class Audience {
   forget(name: string, nowMs: number): void {
     const entry = this.#entries.get(name);
     if (!entry) return;
-    this.#goneAtMs = Math.max(this.#goneAtMs, entry.awaySinceMs ?? nowMs);
+    this.#noteEnd(name, entry.awaySinceMs ?? nowMs);
     this.#entries.delete(name);
     this.present = this.present.filter((other) => other !== name);
     this.away = this.away.filter((other) => other !== name);
@@ -76,6 +82,7 @@ export class Audience {
       return;
     }
     if (entry) changes.push({ kind: 'forgotten', name });
+    if (entry && entry.awaySinceMs === undefined) changes.push({ kind: 'replaced', name });
     this.forget(name, nowMs);
     this.#entries.set(name, { generation, awaySinceMs: undefined });
     changes.push({ kind: 'met', name });
@@ -84,6 +91,12 @@ export class Audience {
     if (!earlier) return;
     if (earlier.generation === generation)
       changes.push({ kind: 'returned', name, awayMs: nowMs - earlier.awaySinceMs! });
-    else this.#goneAtMs = Math.max(this.#goneAtMs, earlier.awaySinceMs!);
+    else this.#noteEnd(name, earlier.awaySinceMs!);
+  }
+
+  #noteEnd(name: string, atMs: number): void {
+    this.#endedAtMs.delete(name);
+    this.#endedAtMs.set(name, atMs);
+    if (this.#endedAtMs.size > givenUpMax) this.#endedAtMs.delete(this.#endedAtMs.keys().next().value!);
   }
 }

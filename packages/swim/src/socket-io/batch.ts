@@ -1,4 +1,4 @@
-/** A piece of the lines that one process sends to another: version, flag, sender, number, bytes. */
+/** A piece of the lines that one process sends to another: version, flags, sender, number, bytes. */
 import { EngramError } from '@engram/kernel';
 
 export interface Batch {
@@ -15,6 +15,8 @@ export interface Batch {
 export const queueBytesMax = 64 * 1024 * 1024;
 
 const version = 1;
+/** The other bits are left for later releases. */
+const continuesFlag = 1;
 export const headerBytes = 14;
 
 /** The bytes may come in pieces. */
@@ -26,7 +28,7 @@ export function encodeBatch({
 }: Omit<Batch, 'bytes'> & { readonly bytes: Buffer | readonly Buffer[] }): Buffer {
   const header = Buffer.allocUnsafe(headerBytes);
   header[0] = version;
-  header[1] = Number(continues);
+  header[1] = continues ? continuesFlag : 0;
   header.writeUIntBE(sender, 2, 6);
   header.writeUIntBE(number, 8, 6);
   return Buffer.concat([header as Buffer].concat(bytes));
@@ -73,7 +75,7 @@ export function decodeBatch(request: Uint8Array): Batch {
   return {
     sender: whole.readUIntBE(2, 6),
     number: whole.readUIntBE(8, 6),
-    continues: whole[1] === 1,
+    continues: (whole[1]! & continuesFlag) !== 0,
     bytes: whole.subarray(headerBytes),
   };
 }

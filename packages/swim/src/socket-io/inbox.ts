@@ -1,7 +1,8 @@
 import { nowMs } from '@engram/kernel';
 import type { HostParts } from '@engram/kernel/internal/node';
 import { queueBytesMax, type Batch } from './batch.js';
-import { newline } from './lines.js';
+import { isMessage, newline, seqOf } from './lines.js';
+import { Positions } from './positions.js';
 
 /** A line may go to thousands of clients, so the event loop gets a turn after this time. */
 const sliceMs = 10;
@@ -9,6 +10,7 @@ const done = /* @__PURE__ */ Promise.resolve();
 
 /** Puts the lines of one member together again, and delivers each once. */
 export class Inbox {
+  readonly positions = new Positions();
   readonly #host: HostParts;
   readonly #deliver: (line: Buffer) => void;
   readonly #onLoss: () => void;
@@ -41,6 +43,7 @@ export class Inbox {
     }
     if (start < bytes.length) this.#pieces?.push(Buffer.from(bytes.subarray(start)));
     if ((this.#bytes += bytes.length - start) > queueBytesMax) this.#pieces = undefined;
+    this.#notePosition(sender, lines);
     const isFirst = this.#delivered === done;
     if (isFirst && lines.length === 1) {
       this.#deliver(lines[0]!);
@@ -59,6 +62,14 @@ export class Inbox {
   /** Frees the beginning of a line whose sender has gone. */
   dropPieces(): void {
     if (this.#bytes > 0) this.#pieces = undefined;
+  }
+
+  #notePosition(sender: number, lines: readonly Buffer[]): void {
+    const last = lines.findLast(isMessage);
+    if (!last) return;
+    const seq = seqOf(last);
+    this.positions.areKnown = seq !== undefined;
+    if (seq !== undefined) this.positions.advance(sender, seq, nowMs(this.#host.clock));
   }
 
   /** Removes the lines that it delivers. Returns false if the event loop needs a turn first. */

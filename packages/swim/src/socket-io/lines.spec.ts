@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { decodeHead, encodeLine } from './lines.js';
+import { decodeHead, encodeLine, encodeMessage, seqOf } from './lines.js';
 
 const headOf = (room) => ({ namespace: '/é', target: { rooms: [room], flags: {} } });
 const broadcast = {
@@ -30,4 +30,11 @@ test.each([
 test('lines keep their bytes, also around the size of the buffer that they are encoded in', () => {
   const messages = [1, 65_531, 65_532, 65_536, 2].map((count) => ['€'.repeat(count)]);
   expect(messages.map(encodeLine).map(String)).toEqual(messages.map((each) => `${JSON.stringify(each)}\n`));
+});
+
+test('a message has its number at the end, where nothing that the program sends can pass for it', () => {
+  const message = { ...headOf('a'), ...broadcast, seq: { n: 1 } };
+  const lines = [encodeMessage(message, 2), encodeMessage(message, 2 ** 53, 2 ** 48), encodeLine({ message })];
+  expect(lines.map((line) => seqOf(line.subarray(0, -1)))).toEqual([2, 2 ** 53, undefined]);
+  expect(lines.map((line) => decodeHead(line.subarray(0, -1)))).toEqual([headOf('a'), undefined, headOf('a')]);
 });

@@ -7,6 +7,9 @@ const mark = '\0';
 const headBytesMax = 1_024;
 /** The usual head, which every process reads for every message. */
 const headOfOneRoom = /^{"message":{"namespace":"([ !#-[\]-~]*)","target":{"rooms":\["([ !#-[\]-~]*)"]/;
+const messageStart = '{"message":';
+const seqAtEnd = /"seq":{"n":(\d+)}(?:,"id":\d+)?}$/;
+const tailBytes = 64;
 const scratchBytes = 192 * 1024;
 /** Copying the bytes of a text is faster than counting them first. */
 let scratch: Buffer | undefined;
@@ -31,6 +34,18 @@ export function encodeLine(message: object): Buffer {
   return Buffer.from(scratch.subarray(0, length + 1));
 }
 
+/** The number is in an object, so that a line without an id ends with the two braces by which `decodeHead` knows it. */
+export const encodeMessage = (message: unknown, seq: number, id?: number): Buffer =>
+  encodeLine({ message, seq: { n: seq }, id });
+
+export const isMessage = (line: Buffer): boolean => line.toString('latin1', 0, messageStart.length) === messageStart;
+
+/** The number of a message among those of its process. Release 0.9.0 sends none. */
+export function seqOf(line: Buffer): number | undefined {
+  const found = seqAtEnd.exec(line.toString('latin1', Math.max(0, line.length - tailBytes)));
+  return found ? Number(found[1]) : undefined;
+}
+
 export const decodeLine = (line: Buffer): unknown => decodeText(line.toString());
 
 function decodeText(text: string): unknown {
@@ -46,7 +61,7 @@ export function decodeHead(line: Buffer): unknown {
   const start = line.toString('utf8', 0, headBytesMax);
   // Inside a text, the quotes would be escaped.
   const end = start.startsWith('{"message":{"namespace":') ? start.indexOf('}},"kind":') : -1;
-  return end < 0 ? undefined : decodeText(`${start.slice('{"message":'.length, end)}}}}`);
+  return end < 0 ? undefined : decodeText(`${start.slice(messageStart.length, end)}}}}`);
 }
 
 /** Whether `replace` would change nothing. JSON is several times as fast without it. The bound on depth ends a cycle. */

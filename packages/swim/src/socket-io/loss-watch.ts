@@ -1,6 +1,7 @@
 import { after, nowMs, type Clock } from '@engram/kernel';
 import type { Audience } from './audience.js';
-import type { Notice } from './notices.js';
+import type { Notice, Report } from './notices.js';
+import type { Positions } from './positions.js';
 
 /** The server may have missed messages of other processes. */
 export interface Loss {
@@ -14,29 +15,54 @@ export interface Loss {
 export interface LossWatchPorts {
   readonly clock: Clock;
   readonly audience: Audience;
+  positionsOf(member: string): Positions;
+  /** Sends a notice whose loss is no gap. */
+  hint(members: readonly string[], notice: Notice): void;
   /** Is called every second, and brings the audience up to date. */
   onTick(): void;
   onLoss(loss: Loss): void;
 }
 
+interface ReceivedReport extends Report {
+  readonly atMs: number;
+}
+
+/** A stall of this process, after which a member's lines may still be waiting there. */
+interface Stall {
+  readonly number: number;
+  readonly sinceMs: number;
+  readonly untilMs: number;
+}
+
 /** A new server has this long to meet the others. */
 export const startMs = 10_000;
 const tickMs = 1_000;
+/** A tick that is so late shows a stall. */
+const lateMs = 250;
+/** How long the reports on a member that has gone may take, and how long it has to return with its lines. */
+const graceMs = 5_000;
 /** How long the members may take to see each other again after a split. */
 const settleMs = 15_000;
 /** How long a member may have been silent before the others gave it up. */
 const detectionMs = 20_000;
+const keepReportsMs = 60_000;
 
 /**
  * Decides when the clients of an open server may have missed a message.
  *
- * A sender that lives says so itself. One that has ended while this process was stalled or cut off cannot, so its end
- * counts as a loss.
+ * A sender that lives says so itself. For one that has gone, the others report the last message that they have of it, since all get
+ * the same. A process that lacks that message has a loss. So has one that was stalled or cut off meanwhile, and has no witness.
  */
 export class LossWatch {
   readonly openedAtMs: number;
   readonly #ports: LossWatchPorts;
   readonly #timers = new Set<() => void>();
+  /** By the member that has gone, and by its witness. */
+  readonly #reports = new Map<string, Map<string, ReceivedReport>>();
+  /** By the members with which this process has not caught up. */
+  readonly #stalls = new Map<string, Stall>();
+  #lastStall: Stall = { number: 0, sinceMs: -Infinity, untilMs: -Infinity };
+  #tickDueAtMs = Infinity;
 
   constructor(ports: LossWatchPorts) {
     this.#ports = ports;
@@ -46,47 +72,142 @@ export class LossWatch {
 
   /** Ignores the kinds of later releases. */
   take(notice: Notice, from: string): void {
-    const { clock, onLoss } = this.#ports;
-    if (notice.kind === 'gap') onLoss({ reason: `${from} has dropped them` });
-    if (notice.kind === 'met') {
-      // The notice has taken time to arrive, so this is never too early.
-      const untilMs = nowMs(clock) - notice.emittedMsAgo;
-      const isAtStart = untilMs <= this.openedAtMs + startMs;
-      onLoss({ reason: `${from} did not know this process`, untilMs, isAtStart });
+    const { clock, hint, onLoss } = this.#ports;
+    switch (notice.kind) {
+      case 'gap':
+        return onLoss({ reason: `${from} has dropped them` });
+      case 'met':
+        // The notice has taken time to arrive, so this is never too early.
+        return onLoss(this.#lossUntil(nowMs(clock) - notice.emittedMsAgo, `${from} did not know this process`));
+      case 'was-away':
+        return this.#afterAbsence(nowMs(clock) - notice.awayMs - detectionMs, from);
+      case 'report':
+        return this.#keepReport({ ...notice, atMs: nowMs(clock) }, from);
+      case 'stalled':
+        return hint([from], { kind: 'caught-up', stall: notice.stall });
+      case 'caught-up':
+        return this.#caughtUp(from, notice.stall);
+      default:
+        return undefined;
     }
-    if (notice.kind === 'was-away') this.#afterAbsence(nowMs(clock) - notice.awayMs - detectionMs);
+  }
+
+  /** Tells the others what this process has got from a member that has just gone. */
+  reportOn(member: string): void {
+    const { clock, audience, positionsOf, hint } = this.#ports;
+    const now = nowMs(clock);
+    const positions = positionsOf(member);
+    const hasKeptUp = positions.areKnown && !this.#stalls.has(member) && !this.#isTickLate;
+    const keptUpMs = hasKeptUp ? now - this.openedAtMs : undefined;
+    const others = [...audience.present, ...audience.away].filter((name) => name !== member);
+    hint(others, { kind: 'report', member, heard: positions.lastHeard(now), keptUpMs });
   }
 
   stop(): void {
     for (const cancel of this.#timers) cancel();
   }
 
-  #afterAbsence(sinceMs: number): void {
+  #lossUntil(untilMs: number, reason: string): Loss {
+    return { reason, untilMs, isAtStart: untilMs <= this.openedAtMs + startMs };
+  }
+
+  #keepReport(report: ReceivedReport, witness: string): void {
+    const reports = this.#reports.get(report.member) ?? new Map<string, ReceivedReport>();
+    this.#reports.set(report.member, reports.set(witness, report));
+  }
+
+  #caughtUp(member: string, number: number): void {
+    const stall = this.#stalls.get(member);
+    // A process that has taken the name meanwhile cannot speak for the one before it.
+    if (stall?.number === number && !this.#hasGoneSince(member, stall.sinceMs)) this.#stalls.delete(member);
+  }
+
+  #hasGoneSince(member: string, sinceMs: number): boolean {
+    return (this.#ports.audience.goneAtMs(member) ?? -Infinity) >= sinceMs;
+  }
+
+  /** Only the member that has missed this process is known to have been on the other side. */
+  #afterAbsence(sinceMs: number, witness: string): void {
     const { audience, onLoss } = this.#ports;
     this.#after(settleMs, () => {
-      if (audience.hasLostSince(sinceMs)) onLoss({ reason: 'a process has ended while this one could not be reached' });
+      const isWitnessed = (member: string): boolean => covers(this.#reports.get(member)?.get(witness), sinceMs);
+      if (!audience.goneSince(sinceMs).every(isWitnessed))
+        onLoss({ reason: 'a process has ended while this one could not be reached' });
     });
   }
 
-  /** A member that has stayed would bring the news of an absence, so this matters only if none has. */
-  #afterStall(stallMs: number, earlier: readonly string[]): void {
-    const { audience, onLoss } = this.#ports;
-    this.#after(Math.min(2 * stallMs, settleMs), () => {
-      if (!earlier.some((name) => audience.present.includes(name)))
-        onLoss({ reason: 'the other processes have ended while this one was stalled' });
-    });
+  get #isTickLate(): boolean {
+    return nowMs(this.#ports.clock) >= this.#tickDueAtMs + lateMs;
   }
 
   #tickLater(): void {
     const { clock, audience, onTick } = this.#ports;
-    const dueAtMs = nowMs(clock) + tickMs;
+    const sinceMs = nowMs(clock);
     const earlier = audience.present;
+    this.#tickDueAtMs = sinceMs + tickMs;
     this.#after(tickMs, () => {
-      const stallMs = nowMs(clock) - dueAtMs;
-      if (stallMs >= tickMs && earlier.length > 0) this.#afterStall(stallMs, earlier);
+      if (this.#isTickLate) this.#afterStall(sinceMs, [...new Set([...earlier, ...audience.present])]);
       this.#tickLater();
       onTick();
+      this.#judgeReports();
+      this.#judgeStalls();
     });
+  }
+
+  #afterStall(sinceMs: number, members: readonly string[]): void {
+    const { clock, hint } = this.#ports;
+    const stall = { number: this.#lastStall.number + 1, sinceMs, untilMs: nowMs(clock) };
+    this.#lastStall = stall;
+    for (const member of members)
+      this.#stalls.set(member, { ...stall, sinceMs: this.#stalls.get(member)?.sinceMs ?? sinceMs });
+    hint(members, { kind: 'stalled', stall: stall.number });
+  }
+
+  #judgeReports(): void {
+    const { clock, audience } = this.#ports;
+    for (const [member, reports] of this.#reports) {
+      // A member that this process has never met counts as gone.
+      const goneAtMs = audience.goneAtMs(member) ?? (audience.has(member) ? Infinity : -Infinity);
+      for (const [witness, report] of reports) {
+        if (this.#isGraceOver(Math.max(goneAtMs, report.atMs))) this.#compareWith(report);
+        if (nowMs(clock) >= report.atMs + keepReportsMs) reports.delete(witness);
+      }
+      if (reports.size === 0) this.#reports.delete(member);
+    }
+  }
+
+  #compareWith({ member, heard, atMs }: ReceivedReport): void {
+    const { positionsOf, onLoss } = this.#ports;
+    const positions = positionsOf(member);
+    for (const { sender, seq, msAgo } of heard) {
+      const untilMs = atMs - msAgo;
+      if (positions.has(sender, seq) || untilMs < this.openedAtMs) continue;
+      // The other witnesses tell of the same loss.
+      positions.advance(sender, seq, untilMs);
+      onLoss(this.#lossUntil(untilMs, `${member} has gone, and other processes have got more from it`));
+    }
+  }
+
+  #judgeStalls(): void {
+    const { clock, audience, onLoss } = this.#ports;
+    const unwitnessed: string[] = [];
+    for (const [member, { sinceMs, untilMs }] of this.#stalls) {
+      const hasGone = this.#hasGoneSince(member, sinceMs);
+      // A member of 0.9.0, or one without a server, never says `caught-up`. By now it is known to have outlived the stall.
+      const isDue = hasGone ? this.#isGraceOver(audience.goneAtMs(member)!) : nowMs(clock) >= untilMs + detectionMs;
+      if (!isDue) continue;
+      this.#stalls.delete(member);
+      const reports = [...(this.#reports.get(member)?.values() ?? [])];
+      if (hasGone && !reports.some((report) => covers(report, sinceMs))) unwitnessed.push(member);
+    }
+    if (unwitnessed.length > 0) onLoss({ reason: `${unwitnessed.join(', ')} went while this process was stalled` });
+  }
+
+  /** What has arrived during a stall is read only after the late tick, so the grace never ends with that tick. */
+  #isGraceOver(sinceMs: number): boolean {
+    const now = nowMs(this.#ports.clock);
+    const hasReadInput = now >= this.#lastStall.untilMs + tickMs;
+    return now >= sinceMs + graceMs && (hasReadInput || this.#lastStall.sinceMs >= sinceMs + graceMs);
   }
 
   #after(ms: number, run: () => void): void {
@@ -96,4 +217,10 @@ export class LossWatch {
     });
     this.#timers.add(cancel);
   }
+}
+
+/** Whether the witness has got all that the member has sent since that time. */
+function covers(report: ReceivedReport | undefined, sinceMs: number): boolean {
+  if (report?.keptUpMs === undefined) return false;
+  return report.atMs >= sinceMs && report.atMs - report.keptUpMs <= sinceMs;
 }

@@ -9,7 +9,8 @@ import { encodeNotice } from './notices.js';
 export interface OutboxPorts {
   readonly host: HostParts;
   readonly member: string;
-  request(bytes: Uint8Array, signal: AbortSignal): Promise<unknown>;
+  /** @param isOwed False if the loss of the bytes would be no gap. */
+  request(bytes: Uint8Array, signal: AbortSignal, isOwed: boolean): Promise<unknown>;
   gather?(): Promise<void> | undefined;
   readonly batches: SharedBatches;
   /** Nothing takes requests at the member's address. */
@@ -38,6 +39,8 @@ export class Outbox {
   #continues = false;
   #hasOverflowed = false;
   #isSendingLines = false;
+  /** Whether more than hints was added since the outbox was last idle. */
+  #isOwed = false;
   /** Whether lines were given up. The next `push` tells the member. */
   hasGap = false;
   /** Undefined while nothing waits. */
@@ -54,9 +57,15 @@ export class Outbox {
     else this.#add(line);
   }
 
-  /** Whether more than checks is still on its way. */
+  /** Sends a line in its turn, whose loss is no gap. */
+  hint(line: Buffer): void {
+    if (this.hasGap) this.#addGap();
+    if (this.#bytes + line.length <= queueBytesMax) this.#queue(line);
+  }
+
+  /** Whether more than checks and hints is still on its way. */
   get hasLines(): boolean {
-    return this.hasGap || this.#isSendingLines || this.#bytes > 0;
+    return this.hasGap || (this.#isOwed && (this.#isSendingLines || this.#bytes > 0));
   }
 
   close(): void {
@@ -65,6 +74,11 @@ export class Outbox {
   }
 
   #add(line: Buffer): void {
+    this.#isOwed = true;
+    this.#queue(line);
+  }
+
+  #queue(line: Buffer): void {
     this.#lines.push(line);
     this.#bytes += line.length;
     this.sending ??= this.#sendAll();
@@ -79,7 +93,7 @@ export class Outbox {
     // What the program emits in one go shares a batch.
     await this.#ports.gather?.();
     while (this.#lines.length > 0) await this.#send(this.#cut());
-    this.#hasOverflowed = this.#isSendingLines = false;
+    this.#hasOverflowed = this.#isSendingLines = this.#isOwed = false;
     this.sending = undefined;
     this.#ports.onIdle();
   }
@@ -106,7 +120,7 @@ export class Outbox {
     for (let pauseMs = 10; !signal.aborted; pauseMs = Math.min(2 * pauseMs, retryMsMax)) {
       const waiting = this.#lines.length;
       try {
-        await request(batch, signal);
+        await request(batch, signal, this.#isOwed);
         if (size > 0) this.#continues = batch.at(-1) !== newline;
         return;
       } catch (error) {

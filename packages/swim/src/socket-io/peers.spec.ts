@@ -4,7 +4,7 @@ import { EngramError, ManualClock, nowMs, plusMs } from '@engram/kernel';
 import { createHost } from '@engram/kernel/internal/node';
 import { expect, test } from 'vitest';
 import { decodeBatch, encodeBatch, queueBytesMax } from './batch.js';
-import { encodeLine } from './lines.js';
+import { encodeLine, encodeMessage } from './lines.js';
 import { Peers } from './peers.js';
 
 /** After a stall, every timer is late by as much. */
@@ -50,6 +50,8 @@ async function story(script) {
       for (const line of String(decodeBatch(batch).bytes).match(/.+/g) ?? ['{}']) {
         const { id = questionId, message, notice, value, error, isLast } = JSON.parse(line);
         questionId = id;
+        if (notice?.kind === 'report' && fates.reports)
+          note(`${notice.heard.map(({ seq }) => seq)}/${notice.keptUpMs}`);
         note(`${member}<${notice?.kind ?? message ?? value ?? error ?? 'check'}${isLast ? '.' : ''}`);
       }
     },
@@ -70,7 +72,7 @@ async function story(script) {
     onEnd: (error) => note(error?.message ?? 'end'),
   };
   const arrive = (from, line, at = ++number) =>
-    handler(encodeBatch({ sender: 1, number: at, bytes: encodeLine(line) }), { from });
+    handler(encodeBatch({ sender: 1, number: at, bytes: Buffer.isBuffer(line) ? line : encodeLine(line) }), { from });
   const peers = Peers.open(bus, 't', receiver);
   const steps = {
     members: (given) => (names = given),
@@ -87,7 +89,22 @@ async function story(script) {
     error: (from) => arrive(from, { replyTo: questionId, error: 'bug' }),
     told: (from) => arrive(from, { message: from }, 1),
     asked: (message) => arrive('b', { message, id: 1 }),
+    // Release 0.9.0 sends its notices with the further field `replyTo`.
     notice: (kind, ms) => arrive('b', { replyTo: -1, notice: { kind, emittedMsAgo: +ms, awayMs: +ms, member: ms } }),
+    numbered: (seq) => arrive('c', encodeMessage('n', +seq)),
+    report: (seq, keptUpMs, msAgo = 0) =>
+      arrive('b', {
+        notice: {
+          kind: 'report',
+          member: 'c',
+          heard: [{ sender: 1, seq: +seq, msAgo: +msAgo, colour: 'red' }],
+          keptUpMs: keptUpMs ? +keptUpMs : undefined,
+          colour: 'red',
+        },
+      }),
+    stallNotice: (kind, stall) => arrive('b', { notice: { kind, stall: +stall } }),
+    invented: () => arrive('b', { colour: 'red' }),
+    further: () => arrive('b', { message: 'm', colour: 'red' }),
     restart: () => generation++,
     stall: (ms) => (clock.stalledMs += Number(ms)),
     close: () => peers.close().then(() => note(`closed ${nowMs(clock)}`)),
@@ -113,10 +130,11 @@ test.each([
   ['ask 900', 'b<q,b<check,b<check,timeout reached: b did not respond within 500 ms.'],
   ['ask fate:b:route_not_found 200', 'b<q,b done,end'],
   ...['left', 'restarted'].map((type) => [`fate:b:hangs ask news:${type} fate:b tell`, 'aborted,b done,end,b<met,b<m']),
-  ['ask members:ac tell', 'b<q,b done,end,c<met,c<m'],
+  ['ask members:ac tell', 'b<q,b done,end,c<met,c<report,c<m'],
   ['ask members:abc tell', 'b<q,c<met,c<m,b<m'],
-  ['fate:b:hangs tell members:ac tell', 'c<met,c<m'],
+  ['fate:b:hangs tell members:ac tell', 'c<met,c<report,c<m'],
   ['asked:q asked:bad', 'b<answer.,b<Error: bug.,!bug'],
+  ['invented further', 'm'],
   ['told:b told:c told:b', 'b,c'],
   ['told:x told:x told:b told:x', 'x,b'],
   ['members:a joining tell ask busy members:ab joined tell', 'true,b<m,b<q,b<m'],
@@ -165,7 +183,7 @@ test.each([
   ['fate:b:unavailable tell 31000 fate:b 1000', '!unavailable,b<gap'],
   ['11000 members:a tell restart members:ab news:joined 1000', 'b<met'],
   ['members:a tell close', 'released,closed 0'],
-  ['members:ac tell close 100', 'c<m,c<missed-by,released,closed 100'],
+  ['members:ac tell close 100', 'c<report,c<m,c<missed-by,released,closed 100'],
   ['members:abc notice:missed-by:c 1000', 'c<gap'],
   ['members:abc fate:b:hangs tell close 2200', 'c<m,aborted,c<missed-by'],
 ])('a sender keeps its lines, or says that it has not: "%s" leads to %s', async (script, expected) => {
@@ -193,14 +211,40 @@ test.each([
   ['12000 notice:met:3000', 'loss until 9000 at start'],
   ['12000 notice:met:1000', 'loss until 11000'],
   ['notice:was-away:5000 16000', ''],
-  ['members:abc 1000 members:ab notice:was-away:5000 16000', 'loss'],
-  ['members:abc 1000 members:ab 40000 notice:was-away:5000 16000', ''],
-  ['members:abc 1000 members:ab notice:was-away:5000 5000 members:abc 11000', 'c<was-away'],
-  ['stall:5000 16000', ''],
+  ['members:abc 1000 members:ab notice:was-away:5000 16000', 'b<report,loss'],
+  ['members:abc 1000 members:ab 40000 notice:was-away:5000 16000', 'b<report'],
+  ['members:abc 1000 members:ab notice:was-away:5000 5000 members:abc 11000', 'b<report,c<was-away'],
+  ['stall:5000 16000', 'b<stalled'],
   ['stall:5000 members:a news:left 16000', 'loss'],
   ['members:a news:left 16000', ''],
 ])('whether clients must reconnect: "%s" leads to %s', async (script, expected) => {
   expect(await story(script)).toBe(expected);
+});
+
+test.each([
+  ['numbered:1 members:ab 1000 report:2 4000', 'n,b<report'],
+  ['numbered:1 members:ab 1000 report:2 report:2 16000', 'n,b<report,loss until 2000 at start'],
+  ['numbered:2 members:ab 1000 report:2 16000', 'n,b<report'],
+  ['numbered:3 members:ab 1000 report:2 16000', 'n,b<report'],
+  ['report:2 16000', ''],
+  ['members:ab 1000 report:2 3000 members:abc numbered:2 16000', 'b<report,n,c<was-away'],
+  ['members:ab 1000 report:2::9000 16000', 'b<report'],
+  ['stall:4000 1000 members:ab 16000', 'b<stalled,c<stalled,b<report,loss'],
+  ['stall:300 1000 members:ab 16000', 'b<stalled,c<stalled,b<report,loss'],
+  ['stall:4000 1000 members:ab report:0:9000 16000', 'b<stalled,c<stalled,b<report'],
+  ['stall:4000 1000 members:ab report:0:1000 16000', 'b<stalled,c<stalled,b<report,loss'],
+  ['stall:4000 1000 members:ab report:0 16000', 'b<stalled,c<stalled,b<report,loss'],
+  ['stall:4000 22000 members:ab 16000', 'b<stalled,c<stalled,b<report'],
+  ['stall:4000 1000 stallNotice:caught-up:1 members:ac 16000', 'b<stalled,c<stalled,c<report'],
+  ['stall:4000 1000 stallNotice:caught-up:0 members:ac 16000', 'b<stalled,c<stalled,c<report,loss'],
+  ['members:ab notice:was-away:5000 report:0:60000 16000', 'b<report'],
+  ['stallNotice:stalled:1', 'b<caught-up'],
+  ['fate:reports:on numbered:7 members:ab 1000', 'n,7/2000,b<report'],
+  ['fate:reports:on told:c members:ab 1000', 'c,/undefined,b<report'],
+  ['fate:reports:on stall:4000 members:ab news:joined', '/undefined,b<report'],
+  ['fate:b:unavailable members:ab 32000 fate:b 1000', ''],
+])('when a third member goes: "%s" leads to %s', async (script, expected) => {
+  expect(await story(`members:abc 1000 ${script}`)).toBe(expected);
 });
 
 test('a topic has one open server', async () => {

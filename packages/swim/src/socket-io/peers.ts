@@ -7,7 +7,7 @@ import { decodeBatch, queueBytesMax, SharedBatches } from './batch.js';
 import type { AdapterBus } from './bus.js';
 import { Inbox } from './inbox.js';
 import { Introduction } from './introduction.js';
-import { decodeHead, decodeLine, encodeLine } from './lines.js';
+import { decodeHead, decodeLine, encodeLine, encodeMessage } from './lines.js';
 import { LossWatch, startMs, type Loss } from './loss-watch.js';
 import { encodeNotice, type Notice } from './notices.js';
 import { Outbox } from './outbox.js';
@@ -42,7 +42,7 @@ interface OpenQuestion {
 
 type Line<Message> =
   | { readonly notice: Notice }
-  | { readonly message: Message; readonly id?: number }
+  | { readonly message?: Message; readonly id?: number }
   | { readonly replyTo: number; readonly value?: unknown; readonly isLast: boolean; readonly error?: string };
 
 /** A member that is killed after it has got a question is noticed by a request that fails. */
@@ -76,6 +76,8 @@ export class Peers<Message> {
   readonly #batches = new SharedBatches(() => ({ sender: this.#sender, number: ++this.#count }));
   /** Numbers batches and questions. It begins at random, so that a reply to an earlier process fits no question. */
   #count: number;
+  /** Numbers the messages, which all members get alike. */
+  #seq = 0;
   /** Present while the server is open. */
   #watch: LossWatch | undefined;
   #cancelCheck: (() => void) | undefined;
@@ -113,6 +115,8 @@ export class Peers<Message> {
     this.#watch = new LossWatch({
       clock: this.#host.backgroundClock,
       audience: this.#audience,
+      positionsOf: (member) => this.#inboxOf(member).positions,
+      hint: (names, notice) => this.#hint(names, notice),
       onTick: () => this.#tellOfGaps(),
       onLoss: (loss) => this.#guarded(() => this.#receiver.onLoss(loss)),
     });
@@ -129,6 +133,7 @@ export class Peers<Message> {
     const others = members.reachable.filter(({ name }) => name !== self);
     const changes = this.#audience.update(others, nowMs(this.#host.clock));
     for (const change of changes) this.#greet(change);
+    for (const { kind, name } of changes) if (kind === 'away' || kind === 'replaced') this.#watch?.reportOn(name);
     // This calls the program, which may emit. So the notices come first.
     for (const { kind, name } of changes) if (kind === 'away' || kind === 'forgotten') this.#absent(name);
   }
@@ -175,6 +180,11 @@ export class Peers<Message> {
     this.#send(names, encodeNotice(notice));
   }
 
+  #hint(names: readonly string[], notice: Notice): void {
+    const line = encodeNotice(notice);
+    for (const name of names) if (this.#audience.has(name)) this.#outboxOf(name).hint(line);
+  }
+
   /** Calls `use` with the other members once they are known. Consecutive calls of this and `ask` see the same ones. */
   withMembers(use: (names: readonly string[]) => void, bytes: number = 0): void {
     // Something else may have taken the topic of a closed server, and would get its replies.
@@ -201,7 +211,7 @@ export class Peers<Message> {
 
   tell(message: Message): void {
     if (this.#isAlone) return this.#noteEmit();
-    const bytes = encodeLine({ message });
+    const bytes = encodeMessage(message, ++this.#seq);
     this.withMembers((names) => this.#emit(names, bytes), bytes.length);
   }
 
@@ -211,7 +221,7 @@ export class Peers<Message> {
       return this.#awaitReplies(0, [], question);
     }
     const id = ++this.#count;
-    const bytes = encodeLine({ message, id });
+    const bytes = encodeMessage(message, ++this.#seq, id);
     this.withMembers((names) => {
       this.#emit(names, bytes);
       this.#awaitReplies(id, names, question);
@@ -361,6 +371,8 @@ export class Peers<Message> {
       return;
     }
     const { message, id: replyTo } = line;
+    // A later release may send other kinds of line.
+    if (message === undefined) return;
     if (replyTo === undefined) return void (await this.#receiver.onMessage(message, undefined));
     try {
       await this.#receiver.onMessage(message, (value, isLast = true) =>
@@ -373,8 +385,8 @@ export class Peers<Message> {
   }
 
   #takeNotice(from: string, notice: Notice): void {
-    if (notice.kind !== 'missed-by') return this.#watch?.take(notice, from);
     this.#updateAudience();
+    if (notice.kind !== 'missed-by') return this.#watch?.take(notice, from);
     if (this.#audience.has(notice.member)) this.#noteGap(notice.member);
   }
 
@@ -407,6 +419,7 @@ export class Peers<Message> {
   }
 
   #forget(name: string): void {
+    if (this.#audience.present.includes(name)) this.#watch?.reportOn(name);
     this.#audience.forget(name, nowMs(this.#host.clock));
     this.#drop(name);
   }
@@ -438,9 +451,10 @@ export class Peers<Message> {
     outbox = new Outbox({
       host: this.#host,
       member,
-      request: (bytes, signal) => {
+      request: (bytes, signal, isOwed) => {
         const [swim, topic] = [this.#swim, this.#topic];
-        const confirmsLater = swim.isUnconfirmed !== undefined && this.#state === 'open';
+        // Whatever is unconfirmed when the member dies counts as a gap.
+        const confirmsLater = isOwed && swim.isUnconfirmed !== undefined && this.#state === 'open';
         return swim.request(member, bytes, confirmsLater ? { topic, signal, confirmsLater } : { topic, signal });
       },
       gather: () => this.#swim.gather?.(),
