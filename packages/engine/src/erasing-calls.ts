@@ -36,7 +36,12 @@ export interface DeleteSpaceOptions extends WithinTime {
 
 /** Runs one request, with its retries. `spentMs` is what earlier requests of the call have used of its timeout. */
 export type RunErasure = <Result>(
-  terms: { readonly timeoutMs: number | undefined; readonly spentMs?: number; readonly isWrite: boolean },
+  terms: {
+    readonly timeoutMs: number | undefined;
+    readonly signal: AbortSignal | undefined;
+    readonly spentMs?: number;
+    readonly isWrite: boolean;
+  },
   call: (erasure: ErasureOperations) => Promise<Result>,
 ) => Promise<Result>;
 
@@ -50,6 +55,7 @@ export async function forgetMatching(
     confirm: true,
     onProgress: true,
     timeoutMs: true,
+    signal: true,
   });
   // The rest of the filter would match the memories of others.
   for (const [name, value] of Object.entries(filter ?? {}))
@@ -68,7 +74,7 @@ export async function forgetMatching(
   let cursor: MemoryId | undefined;
   do {
     const request = { ...filter, confirm, ...(cursor !== undefined && { cursor }) };
-    const step = await run({ timeoutMs: options.timeoutMs, isWrite: confirm }, (erasure) =>
+    const step = await run({ timeoutMs: options.timeoutMs, signal: options.signal, isWrite: confirm }, (erasure) =>
       erasure.forgetMatching(space, request),
     );
     const matched = sums.matched + step.matched;
@@ -89,15 +95,16 @@ export async function deleteSpace(
   name: string,
   options: DeleteSpaceOptions,
 ): Promise<{ readonly memories: number }> {
-  checkOptions<DeleteSpaceOptions>('deleteSpace', options, { dryRun: true, timeoutMs: true });
-  const [space, { timeoutMs }] = [parseSpaceId(name), options];
+  checkOptions<DeleteSpaceOptions>('deleteSpace', options, { dryRun: true, timeoutMs: true, signal: true });
+  const space = parseSpaceId(name);
+  const { timeoutMs, signal } = options;
   const beganMs = nowMs(clock);
-  const { memories, generation } = await run({ timeoutMs, isWrite: false }, (erasure) =>
+  const { memories, generation } = await run({ timeoutMs, signal, isWrite: false }, (erasure) =>
     erasure.deleteSpace(space, { dryRun: true }),
   );
   if (options.dryRun) return { memories };
   const spentMs = nowMs(clock) - beganMs;
   // An attempt that was given up may still arrive after the name is in use again.
-  await run({ timeoutMs, spentMs, isWrite: true }, (erasure) => erasure.deleteSpace(space, { generation }));
+  await run({ timeoutMs, signal, spentMs, isWrite: true }, (erasure) => erasure.deleteSpace(space, { generation }));
   return { memories };
 }

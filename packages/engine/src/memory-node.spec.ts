@@ -81,7 +81,7 @@ test('purge passes on its id and its time limit, and refuses wrong options', asy
   expect(await memory.purge({ id, timeoutMs: 7 })).toBe('report');
   await expect(memory.purge({ timeoutMs: -1 })).rejects.toThrow('timeoutMs');
   await expect(memory.purge({ space })).rejects.toThrow('space');
-  expect(run.mock.calls).toEqual([[7, id]]);
+  expect(run.mock.calls).toEqual([[7, id, undefined]]);
 });
 
 test('a forget with a misspelt option is refused before it is routed', async () => {
@@ -92,4 +92,15 @@ test('a forget with a misspelt option is refused before it is routed', async () 
     message: expect.stringMatching(/dry_run.*did you mean dryRun/),
   });
   expect(routing).not.toHaveBeenCalled();
+});
+
+test('an abort ends the wait for the router, and leaves it no time for another attempt', async () => {
+  const routing = vi.spyOn(RoutedEngine.prototype, 'for').mockReturnValue({ store: () => new Promise(() => {}) });
+  onTestFinished(() => routing.mockRestore());
+  const controller = new AbortController();
+  const storing = memory.remember('tea', { signal: controller.signal });
+  await expect.poll(() => routing.mock.calls[0][0].remainingMs()).toBeGreaterThan(0);
+  controller.abort(new Error('enough'));
+  await expect(storing).rejects.toThrow('enough');
+  expect(routing.mock.calls[0][0].remainingMs()).toBe(0);
 });

@@ -10,7 +10,7 @@ import {
 } from '@engram/cluster/internal/node';
 import type { RunningNode, StartClusterNodeOptions } from '@engram/cluster';
 import { sleep } from '@engram/kernel/node';
-import { CloseStack } from '@engram/kernel/internal/node';
+import { CloseStack, signalOf, unlessAborted } from '@engram/kernel/internal/node';
 import {
   EngramError,
   nowMs,
@@ -75,7 +75,7 @@ import type { PurgeReport } from './node/purge/purge-report.js';
 
 /** Options of `openMemoryNode`. */
 export interface MemoryNodeOptions
-  extends Omit<StartClusterNodeOptions, 'host' | 'waitForDirectoryMs' | 'storeBytesMax' | 'signal'> {
+  extends Omit<StartClusterNodeOptions, 'host' | 'waitForDirectoryMs' | 'storeBytesMax'> {
   /** A node with this many memories refuses more as a primary. @default 5000000 */
   readonly maxMemories?: number;
   /** A node with this many spaces refuses more as a primary. @default 100000 */
@@ -88,10 +88,12 @@ export interface MemoryNodeOptions
   readonly maxRamBytes?: number;
 }
 
-/** How long a call may take. */
+/** How long a call may take, and what ends it earlier. */
 export interface WithinTime {
   /** Milliseconds for all attempts together, a failover included. @default 10000 */
   readonly timeoutMs?: number;
+  /** Ends the wait, and the call rejects with its reason. A write may happen all the same. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** How durable a write must be before its call resolves. */
@@ -208,7 +210,7 @@ export interface MemoryNodeHandle extends RunningNode {
    * Lets a cluster that began with an earlier release delete spaces. No node can go back afterwards. Resolves to
    * whether anything changed, and rejects with `precondition_failed` while a node is not upgraded.
    */
-  finalizeUpgrade(): Promise<boolean>;
+  finalizeUpgrade(options?: Pick<WithinTime, 'signal'>): Promise<boolean>;
   /**
    * Purges all nodes now, while they serve. Resolves with the state `done`, with `incomplete` if a node is missing, or with `running`
    * after `timeoutMs`. Pass the `id` of that report to go on waiting. Each node also purges by itself a day after a forget.
@@ -219,12 +221,13 @@ export interface MemoryNodeHandle extends RunningNode {
 /**
  * Opens the memories of a cluster in this process. Without `peers`, the node is a cluster of its own.
  *
- * @throws EngramError `invalid_options`, `data_directory_locked`, `address_in_use`, `log_damaged`, `store_damaged`.
- *   Nothing stays open then.
+ * @throws EngramError `invalid_options`, `data_directory_locked`, `address_in_use`, `log_damaged`, `store_damaged`; or the
+ *   reason of the signal. Nothing stays open then.
  */
 export async function openMemoryNode(options: MemoryNodeOptions): Promise<MemoryNodeHandle> {
-  const { maxMemories, maxSpaces, maxRamBytes, ...cluster } = options ?? {};
-  const checked = resolveClusterNodeOptions(cluster, 'openMemoryNode', { maxMemories, maxSpaces, maxRamBytes });
+  const { maxMemories, maxSpaces, maxRamBytes, signal, ...cluster } = options ?? {};
+  const checked = resolveClusterNodeOptions(cluster, 'openMemoryNode', { maxMemories, maxSpaces, maxRamBytes, signal });
+  signalOf(options);
   const advice = new Advice('memories');
   const resolved = { ...checked, log: advice.log(checked.log) };
   if (maxRamBytes !== undefined && !(typeof maxRamBytes === 'number' && maxRamBytes >= 2 ** 27))
@@ -247,6 +250,7 @@ export async function openMemoryNode(options: MemoryNodeOptions): Promise<Memory
       reports: { ...infoOf(resolved.log), error: (details, message) => resolved.log.error(details, message) },
     });
     const { engine, cluster, routed } = stack.use(node);
+    signal?.throwIfAborted();
     const calls = memoryCalls({
       areForwarded: true,
       operationsFor: (caller) => routed!.for(caller),
@@ -255,6 +259,7 @@ export async function openMemoryNode(options: MemoryNodeOptions): Promise<Memory
     });
     const answer = toCallHandler(MemoryDefinition, calls, { messageBytesMax, node: resolved.id });
     await cluster!.listenAt(resolved.listenPeers, answer);
+    signal?.throwIfAborted();
     return new ClusteredMemories(host, node);
   }).catch(advice.rethrow);
 }
@@ -271,7 +276,8 @@ const recallLimitDefault = 10;
 const listLimitDefault = 100;
 const patternsLimitDefault = 20;
 const limitMax = 1_000;
-const readNames = { space: true, consistency: true, timeoutMs: true } as const;
+const timeNames = { timeoutMs: true, signal: true } as const;
+const readNames = { space: true, consistency: true, ...timeNames } as const;
 const writeNames = {
   space: true,
   tags: true,
@@ -280,7 +286,7 @@ const writeNames = {
   embedding: true,
   metadata: true,
   ack: true,
-  timeoutMs: true,
+  ...timeNames,
 } as const;
 
 class ClusteredMemories extends NodeHandle implements MemoryNodeHandle {
@@ -303,11 +309,11 @@ class ClusteredMemories extends NodeHandle implements MemoryNodeHandle {
     return this.watched('remember', marked?.space, async () => {
       const given = unmarked(marked);
       checkOptions<MemoryDetails & AtLevel & WithinTime>('remember', given, { id: true, ...writeNames });
-      const { space, id: givenId, ack, timeoutMs, ...details } = given;
+      const { space, id: givenId, ack, timeoutMs, signal, ...details } = given;
       // Every memory has an id from here on, so that an attempt with an unknown outcome can be repeated.
       const id = givenId === undefined ? this.#ids.next(this.#host.wallClockMs()) : parseMemoryId(givenId);
       const draft = { ...detailsOf(details), space: spaceOf(space), id, content };
-      const { memory } = await this.#run({ timeoutMs, isWrite: true }, (operations) =>
+      const { memory } = await this.#run({ timeoutMs, signal, isWrite: true }, (operations) =>
         operations.store(draft, levelOf(ack)),
       );
       return memory;
@@ -318,10 +324,11 @@ class ClusteredMemories extends NodeHandle implements MemoryNodeHandle {
     return this.watched('put', marked?.space, async () => {
       const given = unmarked(marked);
       checkOptions<PutDetails & AtLevel & WithinTime>('put', given, { ifVersion: true, ...writeNames });
-      const { space, ifVersion: _condition, ack, timeoutMs, ...details } = given;
+      const { space, ifVersion: _condition, ack, timeoutMs, signal, ...details } = given;
       const draft = withKey({ ...detailsOf(details), space: spaceOf(space), content }, key);
       const options = { ...this.#once(ack), ifVersion: conditionOf(given) };
-      return (await this.#run({ timeoutMs, isWrite: true }, (operations) => operations.store(draft, options))).memory;
+      return (await this.#run({ timeoutMs, signal, isWrite: true }, (operations) => operations.store(draft, options)))
+        .memory;
     });
   }
 
@@ -343,11 +350,11 @@ class ClusteredMemories extends NodeHandle implements MemoryNodeHandle {
 
   forgetByKey(key: string, given: InSpace & AtLevel & WithinTime = {}): Promise<void> {
     return this.watched('forgetByKey', given?.space, async () => {
-      checkOptions<InSpace & AtLevel & WithinTime>('forgetByKey', given, { space: true, ack: true, timeoutMs: true });
-      const { space, ack, timeoutMs } = given;
+      checkOptions<InSpace & AtLevel & WithinTime>('forgetByKey', given, { space: true, ack: true, ...timeNames });
+      const { space, ack, timeoutMs, signal } = given;
       const options = this.#once(ack);
       await unlessAbsent(() =>
-        this.#run({ timeoutMs, isWrite: true }, (operations) =>
+        this.#run({ timeoutMs, signal, isWrite: true }, (operations) =>
           operations.forget(spaceOf(space), slotOfKey(key), options),
         ),
       );
@@ -367,15 +374,15 @@ class ClusteredMemories extends NodeHandle implements MemoryNodeHandle {
         minConfidence: true,
         explain: true,
         patterns: true,
-        timeoutMs: true,
+        ...timeNames,
       });
-      const { space, limit = recallLimitDefault, timeoutMs, ...options } = given;
+      const { space, limit = recallLimitDefault, timeoutMs, signal, ...options } = given;
       const asked = cueOf(cue);
       let spaces = space === '*' ? ('*' as const) : spacesOf(space);
       const beganMs = nowMs(this.#host.clock);
       for (;;) {
         const request = { ...options, limit, spaces, cue: asked };
-        const terms = { timeoutMs, spentMs: nowMs(this.#host.clock) - beganMs };
+        const terms = { timeoutMs, signal, spentMs: nowMs(this.#host.clock) - beganMs };
         const answer = await this.#run(terms, (operations) => operations.recall(request)).catch(spaceNotFound);
         if (!('unknown' in answer)) return answer;
         // A space exists from its first memory on. Until then it is empty.
@@ -387,9 +394,9 @@ class ClusteredMemories extends NodeHandle implements MemoryNodeHandle {
 
   forget(id: string, given: InSpace & AtLevel & WithinTime & { readonly dryRun?: boolean } = {}): Promise<boolean> {
     return this.watched('forget', given?.space, async () => {
-      checkOptions<typeof given>('forget', given, { space: true, ack: true, timeoutMs: true, dryRun: true });
-      const { space, ack, timeoutMs, dryRun } = given;
-      const forgotten = this.#run<object>({ timeoutMs, isWrite: !dryRun }, (operations) =>
+      checkOptions<typeof given>('forget', given, { space: true, ack: true, ...timeNames, dryRun: true });
+      const { space, ack, timeoutMs, signal, dryRun } = given;
+      const forgotten = this.#run<object>({ timeoutMs, signal, isWrite: !dryRun }, (operations) =>
         dryRun
           ? operations.get(spaceOf(space), parseMemoryId(id))
           : operations.forget(spaceOf(space), parseMemoryId(id), levelOf(ack)),
@@ -426,14 +433,14 @@ class ClusteredMemories extends NodeHandle implements MemoryNodeHandle {
         order: true,
         after: true,
       });
-      const { space, order, after, limit = listLimitDefault, consistency, timeoutMs, ...filter } = given;
+      const { space, order, after, limit = listLimitDefault, consistency, timeoutMs, signal, ...filter } = given;
       const request = {
         ...filter,
         limit,
         embeddings: true,
         ...listRange(order, after),
       };
-      const page = this.#run({ consistency, timeoutMs }, async (operations) => ({
+      const page = this.#run({ consistency, timeoutMs, signal }, async (operations) => ({
         ...(await operations.list(spaceOf(space), request)),
         partial: operations.staleReason !== undefined,
       }));
@@ -443,7 +450,7 @@ class ClusteredMemories extends NodeHandle implements MemoryNodeHandle {
 
   patterns(given: PatternsFrom = {}): Promise<readonly AgedPattern[]> {
     return this.watched('patterns', given?.space, async () => {
-      checkOptions<PatternsFrom>('patterns', given, { space: true, limit: true, timeoutMs: true });
+      checkOptions<PatternsFrom>('patterns', given, { space: true, limit: true, ...timeNames });
       const { space, limit = patternsLimitDefault } = given;
       if (!(Number.isInteger(limit) && limit >= 1 && limit <= limitMax))
         throw new OptionsError('limit', `must be a whole number from 1 to ${limitMax}, not ${describeValue(limit)}`);
@@ -454,18 +461,19 @@ class ClusteredMemories extends NodeHandle implements MemoryNodeHandle {
 
   spaces(given: WithinTime = {}): Promise<SpaceList> {
     return this.watched('spaces', undefined, async () => {
-      checkOptions<WithinTime>('spaces', given, { timeoutMs: true });
+      checkOptions<WithinTime>('spaces', given, timeNames);
       return this.#run(given, (operations) => operations.listSpaces());
     });
   }
 
   purge(given: WithinTime & { readonly id?: string } = {}): Promise<PurgeReport> {
     return this.watched('purge', undefined, async () => {
-      checkOptions<WithinTime & { readonly id?: string }>('purge', given, { id: true, timeoutMs: true });
+      checkOptions<WithinTime & { readonly id?: string }>('purge', given, { id: true, ...timeNames });
       const { id, timeoutMs = timeoutMsDefault } = given;
+      const signal = signalOf(given);
       this.checkOpen();
       checkTimeout(timeoutMs);
-      return this.#opened.purges.run(timeoutMs, id);
+      return unlessAborted(this.#opened.purges.run(timeoutMs, id, signal), signal);
     });
   }
 
@@ -481,8 +489,10 @@ class ClusteredMemories extends NodeHandle implements MemoryNodeHandle {
       spentMs = 0,
       isWrite = false,
       consistency,
+      signal,
     }: {
       readonly timeoutMs?: number | undefined;
+      readonly signal?: AbortSignal | undefined;
       /** What earlier requests of the same call have used of the timeout. */
       readonly spentMs?: number;
       readonly isWrite?: boolean;
@@ -490,22 +500,26 @@ class ClusteredMemories extends NodeHandle implements MemoryNodeHandle {
     },
     call: (operations: MemoryOperations) => Result | Promise<Result>,
   ): Promise<Result> {
+    signalOf({ signal });
     this.checkOpen();
     checkTimeout(timeoutMs);
     if (consistency !== undefined && consistency !== 'primary' && consistency !== 'any')
       throw new OptionsError('consistency', `must be primary or any, not ${describeValue(consistency)}`);
     const late = `The cluster did not respond within ${timeoutMs} ms.`;
     const leftMs = Math.max(1, timeoutMs - spentMs);
-    return this.node.calls.settle(this.#attempt(leftMs, consistency, call), { timeoutMs: leftMs, late, isWrite });
+    const attempts = unlessAborted(this.#attempt(leftMs, consistency, signal, call), signal);
+    return this.node.calls.settle(attempts, { timeoutMs: leftMs, late, isWrite });
   }
 
   async #attempt<Result>(
     timeoutMs: number,
     consistency: string | undefined,
+    signal: AbortSignal | undefined,
     call: (operations: MemoryOperations) => Result | Promise<Result>,
   ): Promise<Result> {
     const endsAtMs = nowMs(this.#host.clock) + timeoutMs;
-    const leftMs = (): number => endsAtMs - nowMs(this.#host.clock);
+    // A call that was aborted has no time left, so the router makes no further attempt.
+    const leftMs = (): number => (signal?.aborted ? 0 : endsAtMs - nowMs(this.#host.clock));
     for (let isRetry = false; ; isRetry = true) {
       const retryAge = isRetry ? String(Math.ceil(timeoutMs - leftMs())) : undefined;
       const operations = this.#routed.for({
@@ -532,6 +546,7 @@ class ClusteredMemories extends NodeHandle implements MemoryNodeHandle {
           Number(error.details['neededFormat']) <= (this.node.driver.map()?.format?.number ?? 1);
         if (!(isLate || isEarly) || this.isClosing || leftMs() <= retry.backoffMs) throw error;
         await sleep(this.#host.clock, retry.backoffMs);
+        signal?.throwIfAborted();
       }
     }
   }

@@ -204,3 +204,16 @@ test('an answer is bounded, and a malformed request or an answer that makes no p
   const stuck = () => Promise.resolve({ isDifferent: true, records: [], until: 'k' });
   await expect(reconcileRanges({ ...exchangeOf(here, there).exchange, ask: stuck })).rejects.toThrow('end after');
 });
+
+test('a signal ends the walk, also while the peer does not respond', async () => {
+  const [here, there] = storesOf([[3, 1, 0]]);
+  const { exchange, seen } = exchangeOf(here, there);
+  const controller = new AbortController();
+  const { signal } = controller;
+  const walking = reconcileRanges({ ...exchange, ask: () => new Promise(() => undefined) }, { signal });
+  controller.abort(new Error('enough'));
+  await expect(walking).rejects.toBe(signal.reason);
+  await expect(reconcileRanges(exchange, { signal })).rejects.toBe(signal.reason);
+  expect(seen.sent).toEqual([]);
+  expect(await reconcileRanges(exchange, { signal: new AbortController().signal })).toEqual({ sent: 3, taken: 0 });
+});

@@ -83,3 +83,15 @@ test('the reason for a lost lead is not reported as a claim in doubt', async () 
   expect(getEntry).toHaveBeenCalledOnce();
   expect(onError).not.toHaveBeenCalled();
 });
+
+test('a signal ends the wait of stop for a run, and the name of a signal of the process is no option', async () => {
+  const run = Promise.withResolvers();
+  const node = { busOf() {}, host: hostOn(new SteppedClock()), store: () => ({}), lead: () => run.promise };
+  const running = schedule(node, 'job', '* * * * *', () => {});
+  const controller = new AbortController();
+  const stopping = running.stop({ signal: controller.signal });
+  controller.abort(new Error('enough'));
+  await expect(stopping).rejects.toThrow('enough');
+  run.resolve();
+  await expect(running.stop('SIGTERM')).resolves.toBeUndefined();
+});

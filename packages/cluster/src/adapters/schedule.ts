@@ -9,8 +9,8 @@
  */
 import { EngramError, nowMs, OptionsError } from '@engram/kernel';
 import { checkOptions, describeValue } from '@engram/kernel/internal/core';
-import { partsOf, printOrDrop, unlessAborted } from '@engram/kernel/internal/node';
-import { checkNoOptions } from '@engram/kernel/internal/options';
+import { checkSignal, partsOf, printOrDrop, unlessAborted } from '@engram/kernel/internal/node';
+import { isPlainObject } from '@engram/kernel/internal/realms';
 import type { ClusterNodeHandle } from '../node/cluster-node.js';
 import type { Turn, TurnOptions } from '../node/turns/turn.js';
 import { schedulesStore } from '../open/client/scope.js';
@@ -37,8 +37,8 @@ export interface ScheduleOptions extends Pick<TurnOptions, 'leaseMs'> {
 
 /** A schedule that this node follows until it closes. */
 export interface Schedule {
-  /** Leaves the schedule to the other nodes. Aborts the signal of a run on this node, and waits for its end. */
-  stop(): Promise<void>;
+  /** Leaves the schedule to the other nodes. Aborts the signal of a run on this node, and waits for its end. The given signal ends only that wait. */
+  stop(options?: { readonly signal?: AbortSignal | undefined }): Promise<void>;
 }
 
 /** How often the leader looks at the clocks, which may have been set. */
@@ -112,9 +112,12 @@ export function schedule(
     });
   });
   return {
-    async stop(unexpected: unknown = undefined) {
-      checkNoOptions('stop', unexpected);
-      return stop();
+    async stop(given: unknown = undefined) {
+      // As a callback, this gets other arguments, such as the name of a signal or Fastify's instance, which has a `then`.
+      const waiting: { readonly signal?: AbortSignal } = isPlainObject(given) && !('then' in given) ? given : {};
+      checkOptions('stop', waiting, { signal: true });
+      checkSignal(waiting.signal);
+      return unlessAborted(stop(), waiting.signal);
     },
   };
 }

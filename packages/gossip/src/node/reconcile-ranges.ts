@@ -1,4 +1,5 @@
-import { checkNoOptions } from '@engram/kernel/internal/options';
+import { checkOptions } from '@engram/kernel/internal/core';
+import { signalOf, unlessAborted } from '@engram/kernel/internal/node';
 import {
   walkRanges,
   type ListRecords,
@@ -26,16 +27,23 @@ export interface RangeExchange {
  * Walks through all keys once, and moves the records that differ. Both stores may be written meanwhile; such a write
  * may be left to the next walk.
  *
- * @throws what a call of `exchange` throws, or EngramError `invalid_argument` for a missing answer, or one that would never let the walk end
+ * @param options The signal ends the wait for the present call of `exchange`, and no further one is made.
+ * @throws what a call of `exchange` throws, the reason of the signal, or EngramError `invalid_argument` for a missing answer, or one that would never let the walk end
  */
-export function reconcileRanges(exchange: RangeExchange): Promise<Reconciled>;
-export async function reconcileRanges(exchange: RangeExchange, options?: unknown): Promise<Reconciled> {
-  checkNoOptions('reconcileRanges', options);
+export async function reconcileRanges(
+  exchange: RangeExchange,
+  options: { readonly signal?: AbortSignal | undefined } = {},
+): Promise<Reconciled> {
+  checkOptions('reconcileRanges', options, { signal: true });
+  const signal = signalOf(options);
   const walk = walkRanges((after, limit) => exchange.list(after, limit));
   let next = walk.next();
   while (!next.done) {
     const step = next.value;
-    next = walk.next(await (step.kind === 'ask' ? exchange.ask(step.request) : exchange[step.kind](step.keys)));
+    const call = step.kind === 'ask' ? exchange.ask(step.request) : exchange[step.kind](step.keys);
+    const result = await unlessAborted<RangeAnswer | void>(Promise.resolve(call), signal);
+    signal?.throwIfAborted();
+    next = walk.next(result);
   }
   return next.value;
 }

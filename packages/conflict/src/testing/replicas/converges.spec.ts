@@ -271,3 +271,12 @@ test.each([
     message: expect.stringContaining(message),
   });
 });
+
+test('a signal ends the check while a replica does not respond, and one that does not abort changes nothing', async () => {
+  const controller = new AbortController();
+  const { signal } = controller;
+  expect(await verdictOn(counter, { signal, runs: 5 })).toBe('passes');
+  const receive = () => new Promise(() => controller.abort(new Error('enough')));
+  expect(await verdictOn({ ...counter, receive }, { signal })).toBe('enough');
+  expect(await verdictOn(counter, { signal })).toBe('enough');
+});

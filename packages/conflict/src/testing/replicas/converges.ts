@@ -1,5 +1,6 @@
 import { OptionsError } from '@engram/kernel';
 import { checkOptions, describeValue } from '@engram/kernel/internal/core';
+import { signalOf, unlessAborted } from '@engram/kernel/internal/node';
 import * as fc from 'fast-check';
 import { xorshift128plus } from 'pure-rand/generator/xorshift128plus';
 import { checkFunctions, checkRuns, checkStepsMax } from '../arguments.js';
@@ -27,9 +28,11 @@ export interface ConvergesOptions<Value> {
   readonly runs?: number;
   /** Repeats the cases of a failure, which prints it. @default random */
   readonly seed?: number;
+  /** Ends the check, also while it waits for a replica. It then rejects with the signal's reason. @default none */
+  readonly signal?: AbortSignal | undefined;
 }
 
-const optionsKeys = { equals: true, runs: true, seed: true } as const;
+const optionsKeys = { equals: true, runs: true, seed: true, signal: true } as const;
 
 const indexProbes = 300;
 /** The index 3 may be mistaken for any of the others, as in `index % 3` or `Math.min(index, 2)`. */
@@ -68,9 +71,13 @@ export async function converges<Value>(replicas: object, options: ConvergesOptio
   if (runs !== undefined) checkRuns(runs);
   if (!Number.isInteger(options.seed ?? 0))
     throw new OptionsError('seed', `must be a whole number, not ${describeValue(options.seed)}`);
+  const signal = signalOf(options);
 
-  const play: Play = (history, more) =>
-    new (type.replies ? ProtocolTrial : Trial)(type, history, { equals, settles: true, ...more }).play();
+  const play: Play = async (history, more) => {
+    signal?.throwIfAborted();
+    const trial = new (type.replies ? ProtocolTrial : Trial)(type, history, { equals, settles: true, ...more });
+    return unlessAborted(trial.play(), signal);
+  };
   const seed = seedOf(options.seed);
   const generator = xorshift128plus(seed);
   const newRandom = (): fc.Random => {

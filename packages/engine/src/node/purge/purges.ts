@@ -63,7 +63,7 @@ export class Purges {
    *
    * @throws EngramError `invalid_argument`, `shutting_down`
    */
-  async run(waitMs: number, given?: string): Promise<PurgeReport> {
+  async run(waitMs: number, given?: string, signal?: AbortSignal): Promise<PurgeReport> {
     const { clock, random } = this.#parts;
     if (given !== undefined && (typeof given !== 'string' || !/^[0-9a-f]{24}$/.test(given)))
       throw new EngramError('invalid_argument', `id must be that of an earlier purge, not ${describeValue(given)}.`, {
@@ -77,7 +77,7 @@ export class Purges {
       // A node that has answered first may have got a replica from one that answered last.
       if (report.state === 'done') report = await this.#round(id);
       if (this.#closing.signal.aborted) throw new EngramError('shutting_down', 'This node is shutting down.');
-      if (report.state !== 'running' || nowMs(clock) >= endsAtMs) return report;
+      if (report.state !== 'running' || nowMs(clock) >= endsAtMs || signal?.aborted) return report;
       await sleep(clock, Math.min(roundMs, endsAtMs - nowMs(clock)), this.#closing.signal);
     }
   }
