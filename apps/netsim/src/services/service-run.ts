@@ -13,9 +13,10 @@ import { runWorld, type RealTimeGuard } from '@engram/kernel/internal/run-world'
 import { SimFailure } from '@engram/kernel/sim';
 import { seconds } from '../checkers/checker.js';
 import { Ambient } from './ambient/ambient.js';
-import { captureOutput } from './capture-output.js';
+import { captureOutput, type Stream } from './capture-output.js';
 import { forbidThreadPool, importAdvice } from './guard.js';
 import type { ResolvedOptions } from './options.js';
+import { Printout } from './printout.js';
 import { ServiceMachine, type OpenCall, type Surroundings } from './service-machine.js';
 import type { ServiceTest } from './service-test.js';
 
@@ -39,7 +40,7 @@ export interface Request extends OpenCall {
 
 /** What a run records on request, because it is slow. */
 export interface Keeps {
-  /** The log lines of the processes, as notes. */
+  /** The log lines of the processes, as notes and in the printout. */
   readonly output?: boolean;
   readonly journal?: boolean;
 }
@@ -61,6 +62,7 @@ export class ServiceRun<Service = unknown> extends Simulation implements Surroun
   readonly requests: Request[] = [];
   /** The last lines of the processes. */
   readonly notes: { readonly atMs: number; readonly text: string }[] = [];
+  readonly printout = new Printout();
   /** What the orchestrator has begun. */
   readonly changes: { readonly atMs: number; readonly text: string }[] = [];
   failure: Failure | undefined;
@@ -94,7 +96,7 @@ export class ServiceRun<Service = unknown> extends Simulation implements Surroun
       captureOutput(
         guard,
         () => ambient.owner !== undefined,
-        (text) => output && this.note(stripVTControlCharacters(text())),
+        (stream, text) => output && this.#keepOutput(stream, text()),
       );
       Ambient.begin(ambient, guard);
     };
@@ -133,8 +135,17 @@ export class ServiceRun<Service = unknown> extends Simulation implements Surroun
   }
 
   note(text: string): void {
-    const note = { atMs: this.nowMs, text: `${this.ambient.owner?.life.id ?? 'test'}: ${shorten(text, 500)}` };
+    const note = { atMs: this.nowMs, text: `${this.#writer}: ${shorten(text, 500)}` };
     if (this.notes.push(note) > notesMax) this.notes.shift();
+  }
+
+  get #writer(): string {
+    return this.ambient.owner?.life.id ?? 'test';
+  }
+
+  #keepOutput(stream: Stream, text: string): void {
+    this.note(stripVTControlCharacters(text));
+    this.printout.add(stream, this.nowMs, this.#writer, text);
   }
 
   fail(source: Failure['source'], error: unknown): void {

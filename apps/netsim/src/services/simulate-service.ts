@@ -57,9 +57,12 @@ export async function simulateService<Service>(
     const { orchestrator, names } = resolved;
     const pods = orchestrator && planOf(Random.fromSeed(seed).fork('pods'), names.length, orchestrator);
     const isFirst = passed.length === 0;
-    const run = await play({ ...resolved, seed, pods, schedule: scheduleOf(seed, resolved) }, { journal: isFirst });
+    const keeps = { output: true, journal: isFirst };
+    const run = await play({ ...resolved, seed, pods, schedule: scheduleOf(seed, resolved) }, keeps);
+    // The repetitions of a seed print nothing.
+    run.printout.print(seed);
     if (run.failure) throw await explain(run, play, resolved.reportDirectory);
-    const again = isFirst ? await play(run.plan, { journal: true }) : run;
+    const again = isFirst ? await play(run.plan, keeps) : run;
     if (!isSame(run, again))
       throw new EngramError('assertion_failed', notRepeated(run, again), { hint: repeatAdvice, details: { seed } });
     passed.push(summaryOf(run));
@@ -95,9 +98,9 @@ async function explain(failed: ServiceRun, play: Play, directory: string | undef
   const again = `Repeat it with { seeds: [${failed.plan.seed}] }.`;
   // Each further run would touch the real machine again.
   if (failed.failure?.source === 'host') return failureOf(failed, again, directory);
-  const repeated = await play(failed.plan, { journal: true });
+  const repeated = await play(failed.plan, { output: true, journal: true });
   if (!isSame(failed, repeated)) {
-    const other = failed.ambient.journal.isKept ? failed : await play(failed.plan, { journal: true });
+    const other = failed.ambient.journal.isKept ? failed : await play(failed.plan, { output: true, journal: true });
     return failureOf(failed, notRepeated(other, repeated), directory);
   }
   // Most of such a run is the wait for the invariant. So shrink with a short wait first, and confirm with the whole.
