@@ -1,6 +1,7 @@
 import { msBetween, OptionsError, plusMs, type Core, type Instant, type Wake } from '@engram/kernel';
 import { checkOptions } from '@engram/kernel/internal/core';
 import { Cutoff } from './cutoff.js';
+import { findInversion, outOfOrder, type Inversion } from './hit-sequence.js';
 import { mergeHits, type HitOrder } from './merge-hits.js';
 import type { ReplicaRanks } from './replica-ranks.js';
 import type { ReplicaTimes } from './replica-times.js';
@@ -41,7 +42,10 @@ const termNames = {
   mergeSummaries: true,
 };
 
-/** What happened to a question. `hits` of one replica come best first, in one event or several. */
+/**
+ * What happened to a question. `hits` of one replica come best first, in one event or several. A replica fails if they are out of
+ * order and end at the limit.
+ */
 export type SearchEvent<Hit, Summary = never> =
   /** A stream may be cut after any hit, so its `summary` comes with the first ones. */
   | {
@@ -109,6 +113,8 @@ interface Question<Hit> {
   readonly hits: Hit[];
   /** Of the hits that came before `complete`. */
   readonly keys: Set<string>;
+  /** The first two hits that were out of order. */
+  inversion: Inversion<Hit> | undefined;
   summary: unknown;
   isOpen: boolean;
 }
@@ -136,7 +142,7 @@ const recheckMsMin = 10;
  * ```text
  * ask ──▶ hits … ──▶ complete ──▶ merged; questions to other replicas of the shard are cancelled
  *  │  └─ slower than usual ──▶ ask the next replica as well; the first complete answer counts
- *  └──── failed ──▶ ask the next replica
+ *  └──── failed, or out of order and cut off at the limit ──▶ ask the next replica
  * ```
  */
 export class SearchCore<Hit, Summary = never> implements Core<SearchEvent<Hit, Summary>, SearchEffect<Hit, Summary>> {
@@ -256,28 +262,50 @@ export class SearchCore<Hit, Summary = never> implements Core<SearchEvent<Hit, S
     now: Instant,
     effects: SearchEffect<Hit, Summary>[],
   ): void {
-    const { shard, machine } = question;
-    const { key } = this.#terms;
+    const { machine, hits } = question;
+    const { key, order, limit } = this.#terms;
+    const known = hits.length;
     if (event.kind !== 'failed' && event.summary !== undefined) question.summary = event.summary;
     switch (event.kind) {
       case 'hits':
         for (const hit of event.hits) {
-          question.hits.push(hit);
+          hits.push(hit);
           question.keys.add(key(hit));
         }
         this.#times.heard(machine, now);
-        if (this.#isCut(question)) this.#complete(question, now, effects);
+        question.inversion ??= findInversion(hits, order, known);
+        if (this.#isCut(question)) this.#endAtLimit(question, now, effects);
         return;
       case 'complete':
-        for (const hit of event.hits ?? []) question.hits.push(hit);
+        for (const hit of event.hits ?? []) hits.push(hit);
         this.#times.heard(machine, now);
-        return this.#complete(question, now, effects);
+        // An answer of another length was not cut off at the limit, and the merge sorts it.
+        if (hits.length !== limit) return this.#complete(question, now, effects);
+        question.inversion ??= findInversion(hits, order, known);
+        return this.#endAtLimit(question, now, effects);
       case 'failed':
-        this.#close(question, 'failed', now);
-        shard.cause = event.cause;
-        // Also while an earlier question is open: that replica may hang.
-        if (question === shard.questions.at(-1)) this.#askNext(shard, now, effects);
+        return this.#fail(question, event.cause, now, effects);
     }
+  }
+
+  /** The replica may have further hits. Only the order of those that came says that none of them is better. */
+  #endAtLimit(question: Question<Hit>, now: Instant, effects: SearchEffect<Hit, Summary>[]): void {
+    const { shard, replica, inversion } = question;
+    if (inversion === undefined) return this.#complete(question, now, effects);
+    const { key, limit } = this.#terms;
+    const [first, second] = inversion;
+    question.hits.length = 0;
+    question.keys.clear();
+    effects.push({ kind: 'cancel', replica });
+    this.#fail(question, outOfOrder(shard.of.name, [key(first), key(second)], limit), now, effects);
+  }
+
+  #fail(question: Question<Hit>, cause: unknown, now: Instant, effects: SearchEffect<Hit, Summary>[]): void {
+    const { shard } = question;
+    this.#close(question, 'failed', now);
+    shard.cause = cause;
+    // Also while an earlier question is open: that replica may hang.
+    if (question === shard.questions.at(-1)) this.#askNext(shard, now, effects);
   }
 
   #complete(question: Question<Hit>, now: Instant, effects: SearchEffect<Hit, Summary>[]): void {
@@ -310,6 +338,7 @@ export class SearchCore<Hit, Summary = never> implements Core<SearchEvent<Hit, S
       askedAt: now,
       hits: [],
       keys: new Set(),
+      inversion: undefined,
       summary: undefined,
       isOpen: true,
     };
@@ -321,9 +350,11 @@ export class SearchCore<Hit, Summary = never> implements Core<SearchEvent<Hit, S
     effects.push({ kind: 'ask', shard: shard.of.name, replica, leftMs: msBetween(now, this.#terms.deadline) });
   }
 
-  /** Whether no further hit of this replica can be among the best. */
-  #isCut({ hits, keys }: Question<Hit>): boolean {
+  /** Whether the stream has reached the limit, or no further hit of it can be among the best. */
+  #isCut({ hits, keys, inversion }: Question<Hit>): boolean {
     if (keys.size >= this.#terms.limit) return true;
+    // Any later hit of an unsorted stream can be the best.
+    if (inversion !== undefined) return false;
     const last = hits.at(-1);
     return last !== undefined && this.#cutoff.excludes(last);
   }

@@ -2,6 +2,7 @@
 import { OptionsError } from '@engram/kernel';
 import { checkOptions, describeValue } from '@engram/kernel/internal/core';
 import { checkSignal, partsOf, warnOnce } from '@engram/kernel/internal/node';
+import { findInversion, sortingAdvice } from '../core/hit-sequence.js';
 import type { SearchOptions, SearchRequest } from './search.js';
 
 const limitMax = 10_000;
@@ -73,6 +74,15 @@ export function warningOfNaN<Hit>(order: (a: Hit, b: Hit) => number): (a: Hit, b
       );
     return difference;
   };
+}
+
+/** A replica that answers with more hits than the limit has either sent all that it has, or has a limit of its own. */
+export function warnIfUnsorted<Hit>(shard: string, hits: readonly Hit[], order: (a: Hit, b: Hit) => number): void {
+  if (findInversion(hits, order) === undefined) return;
+  warnOnce(
+    `The shard ${shard} of a search sorts otherwise than \`order\`. Unless it answers with all its matches, the search loses hits. ${sortingAdvice}`,
+    'ENGRAM_UNSORTED_HITS',
+  );
 }
 
 /** A promise and a `Map` have no entries, so the search would claim that nothing matches. */

@@ -32,7 +32,13 @@ test('a product without a price stays in its category', async () => {
     { sku: 'c', category: 1, price: 9 },
   ];
   const order = (a, b) => a.category - b.category || a.price - b.price;
-  expect(await skusOf([async () => products], 3, order)).toBe('cab');
+  expect(await skusOf([async () => products], 4, order)).toBe('cab');
+});
+
+test('an answer that ends at the limit must have the products without a price last', async () => {
+  const [priced, unpriced] = [{ sku: 'p', price: 1 }, { sku: 'u' }];
+  expect(await skusOf([async () => [priced, unpriced]], 2)).toBe('pu');
+  await expect(skusOf([async () => [unpriced, priced]], 2)).rejects.toThrow('sorts otherwise than `order`');
 });
 
 test('a product without a price neither ends a stream nor displaces a product that has one', async () => {

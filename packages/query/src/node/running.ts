@@ -9,7 +9,8 @@ import {
   type SearchEffect,
   type SearchEvent,
 } from '../core/index.js';
-import { checkRequest, shardsIn, warningOfNaN, weightOf } from './checks.js';
+import { isOutOfOrder } from '../core/hit-sequence.js';
+import { checkRequest, shardsIn, warnIfUnsorted, warningOfNaN, weightOf } from './checks.js';
 import { readStream } from './read-stream.js';
 import type { Replica, SearchOptions, SearchRequest } from './search.js';
 
@@ -26,9 +27,10 @@ interface Surroundings {
 export class Running<Query, Hit, Summary> {
   readonly answer: Promise<SearchAnswer<Hit, Summary>>;
   readonly #hasSummaries: boolean;
+  readonly #order: (a: Hit, b: Hit) => number;
   readonly #query: Query;
   readonly #request: SearchRequest;
-  readonly #replicas = new Map<string, Replica<Query, Hit, Summary>>();
+  readonly #replicas = new Map<string, { readonly shard: string; readonly ask: Replica<Query, Hit, Summary> }>();
   readonly #asked = new Map<string, AbortController>();
   readonly #driver: Driver<SearchEvent<Hit, Summary>, SearchEffect<Hit, Summary>>;
   #stopListening: (() => void) | undefined;
@@ -51,6 +53,7 @@ export class Running<Query, Hit, Summary> {
     const { key, mergeSummaries, hedge = true } = options;
     const order = warningOfNaN(options.order);
     this.#hasSummaries = mergeSummaries !== undefined;
+    this.#order = order;
     this.#query = query;
     this.#request = request;
     const chosen = typeof options.shards === 'function' ? options.shards(query) : options.shards;
@@ -61,7 +64,7 @@ export class Running<Query, Hit, Summary> {
       machines,
       replicas: replicas.map((replica, index) => {
         const id = `${name} ${index}`;
-        this.#replicas.set(id, replica);
+        this.#replicas.set(id, { shard: name, ask: replica });
         return id;
       }),
     }));
@@ -101,6 +104,8 @@ export class Running<Query, Hit, Summary> {
 
   #handle(event: SearchEvent<Hit, Summary> | Wake, now: Instant): readonly SearchEffect<Hit, Summary>[] {
     try {
+      if (event.kind === 'complete' && event.hits && event.hits.length > this.#request.limit)
+        warnIfUnsorted(this.#replicas.get(event.replica)!.shard, event.hits, this.#order);
       return this.#core.handle(event, now);
     } catch (error) {
       // `order` or `key` cannot handle a hit, so no answer can be right.
@@ -134,7 +139,8 @@ export class Running<Query, Hit, Summary> {
       // Asked in a turn of its own, because a replica may answer at once.
       await Promise.resolve();
       const { limit } = this.#request;
-      const answer = this.#replicas.get(replica)!(this.#query, { limit, deadlineMs: leftMs, signal });
+      const { ask } = this.#replicas.get(replica)!;
+      const answer = ask(this.#query, { limit, deadlineMs: leftMs, signal });
       const { hits, summary } = contentsOf<Hit, Summary>(isStream(answer) ? answer : await answer, this.#hasSummaries);
       if (!isStream<Hit>(hits)) {
         tell({ kind: 'complete', replica, hits, summary });
@@ -154,15 +160,7 @@ export class Running<Query, Hit, Summary> {
     const isRefused = isUnanswered || (answer.partial && partial === 'refuse');
     this.#end();
     if (!isRefused) return this.#settle.resolve(answer);
-    const names = answer.missing.map(({ shard, reason }) => `${shard} (${reason})`).join(', ');
-    const message = names === '' ? 'There is no shard to search.' : `These shards did not respond: ${names}.`;
-    this.#settle.reject(
-      new EngramError('unavailable', message, {
-        hint: isUnanswered ? 'Look at the causes in `details.missing`.' : "Allow it with partial: 'allow'.",
-        details: { missing: answer.missing, coverage: answer.coverage },
-        cause: answer.missing.find(({ cause }) => cause !== undefined)?.cause,
-      }),
-    );
+    this.#settle.reject(refusalOf(answer, isUnanswered));
   }
 
   #fail(error: unknown): void {
@@ -178,6 +176,20 @@ export class Running<Query, Hit, Summary> {
     for (const controller of this.#asked.values()) controller.abort(notNeeded);
     this.#onImproved();
   }
+}
+
+function refusalOf({ missing, coverage }: SearchAnswer<unknown, unknown>, isUnanswered: boolean): EngramError {
+  const names = missing.map(({ shard, reason }) => `${shard} (${reason})`).join(', ');
+  const causes = missing.map(({ cause }) => cause);
+  const details = { missing, coverage };
+  const unsorted = causes.find(isOutOfOrder);
+  if (unsorted) {
+    const message = `These shards are missing: ${names}. ${unsorted.message}`;
+    return new EngramError('unavailable', message, { hint: unsorted.hint, details, cause: unsorted });
+  }
+  const message = names === '' ? 'There is no shard to search.' : `These shards did not respond: ${names}.`;
+  const hint = isUnanswered ? 'Look at the causes in `details.missing`.' : "Allow it with partial: 'allow'.";
+  return new EngramError('unavailable', message, { hint, details, cause: causes.find((cause) => cause !== undefined) });
 }
 
 /** Other codes that are not retryable, such as `route_not_found`, may hold for one replica only. */
