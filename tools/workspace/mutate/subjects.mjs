@@ -14,7 +14,7 @@ export const subjects = {
   ],
   log: [
     'replication/src/core/{recovery,retention,segment-scan,write-ahead-log}.ts',
-    'replication/src/node/{log-directory,recover-directory,segment-file,write-ahead-log}.ts',
+    'replication/src/node/{file-log,log-directory,recover-directory,segment-file,write-ahead-log}.ts',
     'replication/src/node/log/{appends,log-handle,log-storage,promotions,shipping-driver,state-file}.ts',
     'gossip/src/node/map-file.ts',
     'cluster/src/node/storage/{checkpointed-state,durable-file,state-store}.ts',
