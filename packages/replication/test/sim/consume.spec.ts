@@ -291,3 +291,32 @@ test('status lists the cursors, the oldest first', async () => {
     { name: 'mailer', position: 1, lag: 0, replicated: true, replica: 'b' },
   ]);
 });
+
+test('the lag of a cursor counts entries, on every replica, and after a trim and a restart', async () => {
+  const { a, b, c, wait } = await mailers('b');
+  await a.call((log) => log.saveCursor('audit', 0, { replicated: true }));
+  const [, third] = await c.append(['two', 'three', 'four']);
+  await b.call((log) => log.promote());
+  await c.append('five');
+  await wait(1_000);
+  const lags = () => [a, b, c].map(({ log }) => log.status().cursors.map(({ lag }) => lag));
+  expect(lags()).toEqual(Array(3).fill([5, 0]));
+  await a.call((log) => log.saveCursor('audit', third));
+  await a.call((log) => log.trim(third));
+  c.kill();
+  await c.start();
+  expect(lags()).toEqual(Array(3).fill([2, 0]));
+});
+
+test.for(['returns', 'throws'])('a rewind of a busy consumer whose handler %s causes no warning', async (ending) => {
+  const { a, b, c, texts, stall, wait } = await mailers('b');
+  const resume = stall(b);
+  await c.append('two');
+  await wait(100);
+  await a.call((log) => log.saveCursor('mailer', 0));
+  await wait(100);
+  await b.call(async () => resume(ending === 'throws' ? Promise.reject(new Error('aborted')) : undefined));
+  await wait(2_000);
+  expect(texts()).toEqual(['one', 'two', 'one', 'two']);
+  expect([a, b, c].flatMap(({ warnings }) => warnings)).toEqual([]);
+});

@@ -4,6 +4,7 @@ import { lastingFaults } from './lasting-faults.js';
 import { olderDisks, overlappingFaults } from './log-faults.js';
 import { operations, type Operation } from './pod-program.js';
 import { readerFaults } from './reader-faults.js';
+import type { ReplicaMachine } from './replica-machine.js';
 import { singleFaults } from './single-faults.js';
 import { slowLinks } from './slow-links.js';
 import { Trial } from './trial.js';
@@ -100,6 +101,15 @@ async function beginAlone(trial: Trial): Promise<void> {
   trial.model.count('logs that grew');
 }
 
+function checkLags({ id, log, trial: { model } }: ReplicaMachine): void {
+  const { cursors, first, committed } = log!.status();
+  for (const { name, position, lag } of cursors) {
+    const waiting = model.positions.filter((at) => at > position && at <= committed).length;
+    const isPassed = position < first - 1;
+    model.check(isPassed ? lag >= waiting : lag === waiting, `${id} gives ${name} a lag of ${lag}, not ${waiting}`);
+  }
+}
+
 async function finish(trial: Trial): Promise<void> {
   const { world, model, machines, consumer, uses } = trial;
   for (const machine of machines) machine.isWriting = false;
@@ -133,6 +143,7 @@ async function finish(trial: Trial): Promise<void> {
     });
   await trial.reach('a reader does not reach the end', () => model.facts['replicas read'] === machines.length);
   model.finish(last!);
+  for (const machine of machines) checkLags(machine);
   for (const { id, disk } of machines)
     model.check(disk.store.state === model.stateAt(last!), `the standby of ${id} differs from the log`);
   if (!uses.has('consume')) return;

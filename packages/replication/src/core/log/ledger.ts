@@ -78,6 +78,8 @@ export class Ledger {
   cursors = new Map<string, ReplicatedCursor>();
   /** Durable, but not known to be committed. In the order of the log. */
   #pending: Hidden[] = [];
+  /** The `seq` of the last `save` of each cursor that this opening has applied. */
+  readonly #lastSaves = new Map<string, number>();
 
   /** An entry of the user has become durable. It replaces any that had this `seq` or a later one. */
   noteEntry(seq: number): void {
@@ -122,6 +124,11 @@ export class Ledger {
     return hidden?.seq === seq ? hidden.lastEntry : positionOf(seq);
   }
 
+  /** Whether a program has saved or deleted the cursor since a claim was granted, which ends that claim on purpose. */
+  wasResetSince(name: string, token: number): boolean {
+    return !this.cursors.has(name) || (this.#lastSaves.get(name) ?? 0) > token;
+  }
+
   /** How far a trim up to this position can go. It ends at an entry, so that a reader who has them all can go on. */
   trimmable(position: number, lastEntry = this.lastEntry): number {
     let limit = Math.min(position, lastEntry);
@@ -154,6 +161,8 @@ export class Ledger {
     const next = this.#cursorAfter(record, seq);
     if (next === undefined) this.cursors.delete(record.name);
     else if (this.cursors.has(record.name) || this.cursors.size < cursorsMax) this.cursors.set(record.name, next);
+    if (!this.cursors.has(record.name)) this.#lastSaves.delete(record.name);
+    else if (record.kind === 'save' && next?.savedAt === seq) this.#lastSaves.set(record.name, seq);
   }
 
   #cursorAfter(record: Exclude<LedgerRecord, { kind: 'trim' }>, seq: number): ReplicatedCursor | undefined {

@@ -186,7 +186,7 @@ export class Consumer {
       const attempts = this.#attempts;
       if (attempts.finished !== entry.position && !(await this.#handle(entry, token, attempts))) return;
       await this.#advance(entry.position, token);
-      if (this.#token !== token) this.#warnOfLostClaim(entry.position);
+      this.#warnIfClaimLost(token, entry.position);
     }
   }
 
@@ -221,7 +221,7 @@ export class Consumer {
         await this.#giveWay(token, attempts);
       }
     }
-    if (wasInterrupted && this.#token !== token) this.#warnOfLostClaim(entry.position);
+    if (wasInterrupted) this.#warnIfClaimLost(token, entry.position);
     return false;
   }
 
@@ -270,8 +270,10 @@ export class Consumer {
     if (this.#token === token) await this.#pause(attempts.retryMs, signal);
   }
 
-  #warnOfLostClaim(position: number): void {
-    this.#parts.settings.warn(
+  #warnIfClaimLost(token: number, position: number): void {
+    const { settings, storage } = this.#parts;
+    if (this.#token === token || storage.ledger.wasResetSince(this.#name, token)) return;
+    settings.warn(
       'ENGRAM_LOG_CLAIM_LOST',
       `the consumer ${this.#name} has lost its claim during the entry at position ${position}, so another replica may repeat it; check that the handler does not block the event loop, and that the replicas reach each other`,
     );

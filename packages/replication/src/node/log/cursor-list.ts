@@ -12,7 +12,7 @@ export function listCursors(storage: LogStorage): CursorStatus[] {
   const cursors = [...names].map((name) => {
     const cursor = shared.get(name);
     const position = cursor?.position ?? storage.cursors.get(name)!;
-    const lag = Math.max(0, committed - position);
+    const lag = storage.entriesBetween(position, committed);
     return { name, position, lag, replicated: cursor !== undefined, replica: cursor?.claim?.replica };
   });
   return cursors.sort((one, other) => one.position - other.position);

@@ -55,7 +55,7 @@ export interface DurableLogStatus {
   readonly cursors: readonly {
     readonly name: string;
     readonly position: number;
-    /** How many positions it is behind `committed`. */
+    /** How many committed entries follow it. If a trim has passed the cursor, each trimmed position counts as one. */
     readonly lag: number;
     readonly replicated: boolean;
     /** The replica that runs its consumer now. */

@@ -7,7 +7,8 @@ import { parseSegmentFileName, plus } from '../../core/lsn.js';
 import { decodeEntry, kindOf } from '../../core/log/entry-forms.js';
 import { EntryPlaces, type EntryPlace } from '../../core/log/entry-places.js';
 import { stages, type FormatStage } from '../../core/log/format-stage.js';
-import { Ledger, positionOf, type LedgerRecord, type StoredLedger } from '../../core/log/ledger.js';
+import { HiddenPlaces } from '../../core/log/hidden-places.js';
+import { Ledger, positionOf, seqOf, type LedgerRecord, type StoredLedger } from '../../core/log/ledger.js';
 import type { Admission } from '../../core/log/replica-set.js';
 import { noteOnceCommitted } from '../../core/log/rescue.js';
 import { LogReplay } from '../../core/shipping/log-replay.js';
@@ -53,6 +54,7 @@ export class LogStorage {
   #wasSingle: boolean;
   readonly #ledger = new Ledger();
   readonly #places = new EntryPlaces();
+  readonly #hidden = new HiddenPlaces();
   /** The latest entries, without gaps, so that a reader that keeps up reads no file. */
   #tail: LogEntry[] = [];
   #tailBytes = 0;
@@ -166,6 +168,12 @@ export class LogStorage {
     return Math.max(this.committed, Math.min(this.replica.onceCommitted, this.replica.durable));
   }
 
+  /** How many entries of the user follow a position, up to a durable one. Each trimmed position counts as an entry. */
+  entriesBetween(after: number, last: number): number {
+    const firstKept = Math.max(seqOf(after + 1), this.first.seq);
+    return Math.max(0, last - after) - this.#hidden.count(firstKept, seqOf(last));
+  }
+
   save(): Promise<void> {
     const saved = this.#file.save(() => {
       const { logId, isVoter, mayHaveMissed, stage, committed, first } = this;
@@ -276,6 +284,7 @@ export class LogStorage {
     if (seq >= this.first.seq) {
       this.first = { seq: seq + 1, lsn: plus(this.#places.lsnOf(seq)!, 1) };
       this.replica.logIndex.startAt(this.first.seq, this.first.lsn);
+      this.#hidden.dropBefore(this.first.seq);
     }
     const needed = Math.min(this.first.lsn, this.replica.diverged.lsn ?? Infinity);
     await this.save();
@@ -299,7 +308,12 @@ export class LogStorage {
   #note(entry: LogEntry): void {
     const isPlain = !isControl(entry.payload) && kindOf(entry.payload) === 'entry';
     const content = isPlain ? undefined : decodeEntry(entry);
-    if (content === undefined || content.kind === 'entries') return this.#ledger.noteEntry(entry.seq);
+    if (content === undefined || content.kind === 'entries') {
+      // A list takes the places of its fillers.
+      this.#hidden.showFrom(content?.entries[0]!.seq ?? entry.seq);
+      return this.#ledger.noteEntry(entry.seq);
+    }
+    this.#hidden.hide(entry.seq);
     // A record that was moved to another position is out of date.
     const isRecord = content.kind === 'control' && !isControl(entry.payload);
     const record = isRecord ? (JSON.parse(Buffer.from(content.bytes).toString()) as LedgerRecord) : undefined;
