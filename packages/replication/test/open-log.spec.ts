@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { EventEmitter, getEventListeners } from 'node:events';
 import { appendFile, rm } from 'node:fs/promises';
+import { connect } from 'node:net';
 import { join } from 'node:path';
 import { Random } from '@engram/kernel';
 import { expect, onTestFinished, test } from 'vitest';
@@ -172,6 +173,22 @@ test('replicas with the same key join', async () => {
   const shared = { peers: await addresses('a', 'b'), key: keyOf(1) };
   const logs = [await open({ ...shared, name: 'a' }), await open({ ...shared, name: 'b' })];
   await expect.poll(() => logs.map((log) => log.status().role)).toEqual(['primary', 'follower']);
+});
+
+test('a request of an unknown kind gets a refusal, and its connection takes the next request', async () => {
+  const peers = await addresses('a', 'b');
+  await open({ peers, name: 'a' });
+  const connection = new Connection(connect(Number(peers.a.split(':')[1]), '127.0.0.1'), new Set());
+  onTestFinished(() => connection.close());
+  const ask = (kind) =>
+    new Promise((resolve, reject) => {
+      connection.receiver = { message: (bytes) => resolve(JSON.parse(bytes)), closed: reject };
+      const greeting = { versions: { min: 3, max: 4 }, from: 'b', to: 'a', replicas: 'a, b' };
+      connection.send(Buffer.from(JSON.stringify({ kind, ...greeting })));
+    });
+  const told = { versions: { min: 2, max: 3 }, entryBytesMax: 1024 * 1024 };
+  expect(await ask('invented')).toMatchObject({ refused: 'it does not know the request invented', ...told });
+  expect(await ask('report')).toMatchObject({ report: { id: 'a' }, ...told });
 });
 
 test('a connection whose first message is too long is closed before it is buffered', () => {

@@ -1,4 +1,4 @@
-/** One replica half fails and stays so. The log must serve meanwhile, and a replica that does not must say so. */
+/** Among unequal replicas, one half fails and stays so. The log must serve meanwhile, and a replica that does not must say so. */
 import type { Random } from '@engram/kernel';
 import {
   networkConditionKinds,
@@ -11,6 +11,7 @@ import type { DurableLog } from '../../src/index.js';
 import type { ReplicaMachine } from './replica-machine.js';
 import { settle } from './single-faults.js';
 import type { Trial } from './trial.js';
+import { probeLimit } from './unequal-releases.js';
 
 const limits = { outageMsMax: 15_000, falseClaimMsMax: 15_000, restMs: 4_000 };
 const watchMsMax = 30_000;
@@ -84,6 +85,7 @@ export async function lastingFaults(trial: Trial): Promise<void> {
   victim.syncMs = 1;
   for (const machine of machines) machine.isResting = false;
   await trial.reach('a problem outlasts its cause', () => machines.every(hasNoProblem));
+  model.check(!('ENGRAM_LOG_REPLICA_REFUSED' in model.facts), 'replicas with a common version have refused each other');
   model.count(condition);
   model.facts['longest outage in ms'] = Math.round(judge.worst.outageMs);
   model.facts['longest false claim in ms'] = Math.round(judge.worst.falseClaimMs);
@@ -93,6 +95,7 @@ async function watch(trial: Trial, judge: ServiceJudge, story: string): Promise<
   const { machines } = trial;
   const servicesOf = ({ id }: ReplicaMachine): string[] => [`appends at ${id}`, `reads at ${id}`];
   judge.noteFault();
+  for (const machine of machines) probeLimit(machine);
   for (let ms = 0; ms < watchMsMax && !judge.isAtRest; ms += roundMs) {
     // The consumer may lose its turn again and again on a machine that half works.
     trial.faults++;

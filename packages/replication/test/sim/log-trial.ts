@@ -69,7 +69,7 @@ export async function runLogTrial(seed: number, options: TrialOptions = {}): Pro
   if (schedule === 'readers') unused.push('aborts');
   if (isSlow) unused.push('growth', 'aborts');
   const uses = operations.filter((operation) => !unused.includes(operation));
-  const trial = new Trial(world, size, uses, Math.floor(seed / 100) % 2 === 1, slowLinkMs);
+  const trial = new Trial(world, size, uses, Math.floor(seed / 100) % 2 === 1, slowLinkMs, schedule === 'lasting');
   const { violations, facts } = trial.model;
   try {
     if (uses.includes('growth')) await beginAlone(trial);

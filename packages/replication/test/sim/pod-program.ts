@@ -66,13 +66,18 @@ export class PodProgram {
       .then(() => this.calls--);
   }
 
-  /** Resolves to the last position, or to undefined if the append fails. */
-  async append(ack: AckLevel, mayAbort = false): Promise<number | undefined> {
+  /**
+   * Resolves to the last position, or to undefined if the append fails.
+   * @param bytes The length of a single entry.
+   */
+  async append(ack: AckLevel, mayAbort = false, bytes = 0): Promise<number | undefined> {
     if (this.#isClosing) return undefined;
     const machine = this.#machine;
     const { model } = machine.trial;
-    const isList = this.#uses('lists') && this.#random.chance(0.15);
-    const texts = Array.from({ length: isList ? 1 + this.#random.below(5) : 1 }, () => machine.nextText());
+    const isList = bytes === 0 && this.#uses('lists') && this.#random.chance(0.15);
+    const texts = Array.from({ length: isList ? 1 + this.#random.below(5) : 1 }, () =>
+      machine.nextText().padEnd(bytes),
+    );
     const append = model.began(this, texts, ack);
     const wasPrimary = this.isPrimary;
     const signal = mayAbort ? this.#abortsAtTimes(0.05, 300) : undefined;
@@ -87,9 +92,9 @@ export class PodProgram {
         model.rejected(append, true, this.isPrimary);
         return undefined;
       }
-      expected(error);
       const { details, message } = error as EngramError;
-      model.rejected(append, details['indeterminate'] === true, this.isPrimary);
+      model.rejected(append, details?.['indeterminate'] === true, this.isPrimary);
+      expected(error);
       if (ack === 'quorum') machine.failures.push(`${texts}: ${message}`);
       return undefined;
     } finally {

@@ -9,6 +9,7 @@ import { slowFileSystem } from '../../src/testing/slow-file-system.js';
 import { expected, PodProgram } from './pod-program.js';
 import { simulatedHost } from './simulated-host.js';
 import type { Trial } from './trial.js';
+import { drawRelease, withRelease, type Release } from './unequal-releases.js';
 
 const key = Buffer.alloc(32).toString('base64');
 const unusedAddress = '10.0.0.250:7950';
@@ -40,6 +41,8 @@ export class ReplicaMachine {
   wasRestored = false;
   /** Whether it has `autoPromote` in a trial that uses the option. */
   mayPromoteItself = true;
+  /** How its code differs from that of the others, in a trial with unequal replicas. */
+  readonly release: Release | undefined;
   /** The appends at the level `quorum` that have failed here. */
   failures: string[] = [];
   /** The messages of all warnings of its processes. */
@@ -55,6 +58,7 @@ export class ReplicaMachine {
     this.trial = trial;
     this.id = id;
     this.#random = trial.world.random(id);
+    this.release = trial.hasUnequalReleases ? drawRelease(trial.world.random(`release of ${id}`)) : undefined;
     const boot = (env: SimEnv): object => {
       if (!trial.isAlone || id === 'a') void this.#boot(env);
       return {};
@@ -185,6 +189,7 @@ export class ReplicaMachine {
     };
     const connect: LogSettings['sockets']['connect'] = (address, node) =>
       settings.sockets.connect(this.resolvesNames ? address : unusedAddress, node);
-    return { ...settings, tuning, warn, sockets: { ...settings.sockets, connect } };
+    const ofToday = { ...settings, tuning, warn, sockets: { ...settings.sockets, connect } };
+    return this.release ? withRelease(ofToday, this.release) : ofToday;
   }
 }

@@ -11,6 +11,7 @@ One program uses all of openLog, on one to five replicas.
   BUG        Plants a bug, and stops at the first seed that finds it: ${Object.keys(plantedBugs).join(', ')}.
   --faults   The schedule of faults, which the seed picks otherwise: ${Object.keys(schedules).join(', ')}.
              Only this option picks lasting, in which one replica half fails and stays so, while a majority must serve.
+             Its replicas differ in their limits, versions and autoPromote, and some send invented messages.
   --without  The operations to leave out: ${operations.join(', ')}.`;
 
 answerHelp(help);

@@ -3,7 +3,7 @@ import { runAsync } from '@engram/kernel/node';
 import { SimWorld } from '@engram/kernel/sim';
 import type { DurableLog, DurableLogOptions } from '../../src/index.js';
 import { LogHandle } from '../../src/node/log/log-handle.js';
-import { settingsOf } from '../../src/node/log/settings.js';
+import { settingsOf, type LogSettings } from '../../src/node/log/settings.js';
 import { SimulatedFileSystem } from '../../src/testing/simulated-file-system.js';
 import { slowFileSystem } from '../../src/testing/slow-file-system.js';
 import { simulatedHost } from './simulated-host.js';
@@ -27,6 +27,8 @@ export class StagedReplica {
   warnings: string[] = [];
   /** The options of the next start. */
   options: Partial<DurableLogOptions>;
+  /** The settings by which the next start differs from today's release. */
+  adjust: ((settings: LogSettings) => Partial<LogSettings>) | undefined;
   readonly name: string;
   readonly #world: SimWorld;
   readonly #node;
@@ -105,7 +107,8 @@ export class StagedReplica {
       return settings.sockets.connect(address, node);
     };
     const sockets = { ...settings.sockets, connect };
-    this.log = await LogHandle.open({ ...settings, tuning, sockets, warn: (code) => this.warnings.push(code) });
+    const staged = { ...settings, tuning, sockets, warn: (code) => this.warnings.push(code) };
+    this.log = await LogHandle.open({ ...staged, ...this.adjust?.(staged) });
     this.opened?.(this.log);
     await this.#read().catch(() => undefined);
   }
@@ -119,9 +122,11 @@ export class StagedReplica {
 }
 
 /** Three replicas with links of 1 ms, which have yet to meet. */
-export function newReplicas(options: Partial<DurableLogOptions> = {}) {
+export function newReplicas(options: Partial<DurableLogOptions> = {}, optionsOfC = options) {
   const world = new SimWorld({ seed: 1, link: { delay: 1 } });
-  const [a, b, c] = Object.keys(peers).map((name) => new StagedReplica(world, name, options));
+  const [a, b, c] = Object.keys(peers).map(
+    (name) => new StagedReplica(world, name, name === 'c' ? optionsOfC : options),
+  );
   const wait = (ms: number, until?: () => boolean) => runAsync(world, { untilMs: world.nowMs + ms, until });
   const cutOff = ({ name }: StagedReplica): void =>
     world.network.partition([[name], Object.keys(peers).filter((other) => other !== name)]);

@@ -12,6 +12,7 @@ export class Trial {
   readonly world: SimWorld;
   readonly uses: ReadonlySet<Operation>;
   readonly rollsEarly: boolean;
+  readonly hasUnequalReleases: boolean;
   readonly peers: Readonly<Record<string, string>>;
   readonly machines: readonly ReplicaMachine[];
   readonly model = new LogModel();
@@ -28,12 +29,20 @@ export class Trial {
   faults = 0;
   #lastPromoted: ReplicaMachine | undefined;
 
-  constructor(world: SimWorld, size: number, uses: readonly Operation[] = [], rollsEarly = false, slowLinkMs?: number) {
+  constructor(
+    world: SimWorld,
+    size: number,
+    uses: readonly Operation[] = [],
+    rollsEarly = false,
+    slowLinkMs?: number,
+    hasUnequalReleases = false,
+  ) {
     const ids = [...'abcde'].slice(0, size);
     this.world = world;
     this.uses = new Set(uses);
     this.rollsEarly = rollsEarly;
     this.slowLinkMs = slowLinkMs;
+    this.hasUnequalReleases = hasUnequalReleases;
     this.isAlone = size === 1 || this.uses.has('growth');
     this.peers = Object.fromEntries(ids.map((id, at) => [id, `10.0.0.${at + 1}:7950`]));
     this.machines = ids.map((id) => new ReplicaMachine(this, id));

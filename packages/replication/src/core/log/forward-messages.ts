@@ -47,7 +47,16 @@ export type FromPrimary =
 export type ForwardMessage = ToPrimary | FromPrimary;
 
 const magic = [0x45, 0x46] as const;
-const depthMax = 3;
+/** Today's messages nest three arrays deep. The rest is room for further fields. */
+const depthMax = 8;
+const kinds = {
+  open: true,
+  appends: true,
+  opened: true,
+  acknowledged: true,
+  failed: true,
+  ended: true,
+} as const satisfies Record<ForwardMessage['kind'], true>;
 const packr = new Packr({ useRecords: false });
 
 export function isForwardMessage(bytes: Uint8Array): boolean {
@@ -61,8 +70,11 @@ export function encodeForwardMessage(message: ForwardMessage): Uint8Array {
   return bytes;
 }
 
-/** Undefined if the message is malformed. The result shares no memory with `bytes`. */
-export function decodeForwardMessage(bytes: Uint8Array): ForwardMessage | undefined {
+/**
+ * Undefined if the message is malformed, and `'unknown'` for a kind of a later release. Further fields of any array are skipped.
+ * The result shares no memory with `bytes`.
+ */
+export function decodeForwardMessage(bytes: Uint8Array): ForwardMessage | 'unknown' | undefined {
   if (!isPlainArray(bytes, magic.length, depthMax)) return undefined;
   try {
     return messageOf(packr.unpack(Uint8Array.prototype.slice.call(bytes, magic.length)) as unknown[]);
@@ -91,7 +103,8 @@ function fieldsOf(message: ForwardMessage): readonly unknown[] {
   }
 }
 
-function messageOf([kind, session, first, second, third]: unknown[]): ForwardMessage | undefined {
+function messageOf([kind, session, first, second, third]: unknown[]): ForwardMessage | 'unknown' | undefined {
+  if (typeof kind === 'string' && !Object.hasOwn(kinds, kind)) return 'unknown';
   if (!isCount(session)) return undefined;
   switch (kind) {
     case 'open':
@@ -134,10 +147,12 @@ function appendOf(fields: unknown): ForwardedAppend | undefined {
 }
 
 function runOf(fields: unknown): AppendRun | undefined {
-  if (!areCounts(fields) || fields.length !== 4) return undefined;
+  if (!beginsWithCounts(fields, 4)) return undefined;
   const [serial, epoch, seq, count] = fields as [number, number, number, number];
   return { serial, epoch, seq, count };
 }
 
-const isPair = (value: unknown): value is [number, number] => areCounts(value) && value.length === 2;
+const beginsWithCounts = (value: unknown, length: number): value is unknown[] =>
+  Array.isArray(value) && value.length >= length && areCounts(value.slice(0, length));
+const isPair = (value: unknown): value is [number, number] => beginsWithCounts(value, 2);
 const areCounts = (value: unknown): value is number[] => Array.isArray(value) && value.every(isCount);

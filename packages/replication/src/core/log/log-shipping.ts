@@ -123,6 +123,7 @@ export class LogShipping implements Core<ShippingEvent, ShippingEffect> {
       case 'stream-received': {
         // The shipping core closes the stream at a malformed message.
         const message = isForwardMessage(event.bytes) ? decodeForwardMessage(event.bytes) : undefined;
+        if (message === 'unknown') return;
         return message ? this.#deliver(event.stream, message, now) : this.#pass(event, now);
       }
       case 'stream-closed':

@@ -113,12 +113,12 @@ describe('refused are', () => {
     ['no message', '455201'],
     ['two messages', hex(good) + '90'],
     ['a message cut short', hex(good).slice(0, -2)],
-    ['an unknown number', '4552019163'],
+    ['a text for the kind', '45520191a161'],
     ['a list that claims four thousand million items', '45520192ddffffffff'],
-    ['nesting beyond what any message has', '45520192919191919191'],
+    ['nesting beyond what any message has', `4552019263${'91'.repeat(8)}00`],
     ['a map', '45520181a16101'],
     ['an extension', '455201d60000000000'],
-    ['a field too many', '4552019407070301'],
+    ['a field too few', '455201920707'],
     ['epoch 0', '45520193070700'],
     ['a fraction for a number', '4552019307cb3fe000000000000003'],
     [
@@ -211,10 +211,4 @@ test.each([Uint8Array, Buffer])('a decoded entry shares no memory with the $name
   const outcome = decodeMessage(bytes);
   bytes.fill(0);
   expect(outcome).toMatchObject({ message: { groups: [{ entries: [{ payload: of([9, 8]) }] }] } });
-});
-
-test('an offered entry with an item too many is malformed', () => {
-  const offer = hex(encodeMessage({ kind: 'offer', partition: 7, epoch: 3, id: 1, entries: [{ ...entry, seq: 1 }] }));
-  const longer = `${offer.replace('9197', '9198')}00`;
-  expect([offer, longer].map((text) => decodeMessage(unhex(text)).kind)).toEqual(['message', 'malformed']);
 });

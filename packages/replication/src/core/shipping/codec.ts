@@ -21,16 +21,19 @@ import {
 /**
  * The result of decoding a message. A message consists of "ER", one version byte, and one msgpack array that starts
  * with the number of the message kind. Another version is detected at the third byte, before anything is parsed.
+ * Further fields of a message or of an item are skipped. An absent optional field before them is nil.
  */
 export type DecodeOutcome =
   | { readonly kind: 'message'; readonly message: WireMessage }
+  /** A kind of message that a later release has added. */
+  | { readonly kind: 'unknown' }
   | { readonly kind: 'other-version'; readonly theirs: number }
   | { readonly kind: 'malformed'; readonly reason: string };
 
 const magic = [0x45, 0x52] as const;
 const headerBytes = 3;
-/** Maximum nesting: message, list of groups, group, list of entries, entry. */
-const depthMax = 5;
+/** Maximum nesting: message, list of groups, group, list of entries, entry, and room for further fields. */
+const depthMax = 8;
 /** Maximum size of a message. It holds one entry with the largest payload that the log accepts, and some overhead. */
 export const messageBytesMax = 5 * 1024 * 1024;
 /**
@@ -61,6 +64,7 @@ const numberOf = {
   'check-epoch': 16,
   'epoch-checked': 17,
 } as const satisfies Record<WireMessage['kind'], number>;
+const numberMax = Math.max(...Object.values(numberOf));
 const goodbyeReasons: readonly GoodbyeReason[] = [
   'other-cluster',
   'other-version',
@@ -85,15 +89,16 @@ export function decodeMessage(bytes: Uint8Array): DecodeOutcome {
   if (bytes[2] !== protocolVersion) return { kind: 'other-version', theirs: bytes[2] as number };
   if (bytes.length > messageBytesMax) return malformed('longer than allowed');
   if (!isPlainArray(bytes, headerBytes, depthMax)) return malformed('not one whole plain array');
-  let items: unknown;
+  let items: readonly unknown[];
   try {
     // Copy the bytes, because the decoder returns views of its input and transports reuse their buffers. The
     // `slice` of a Buffer would not copy them.
-    items = packr.unpack(Uint8Array.prototype.slice.call(bytes, headerBytes));
+    items = packr.unpack(Uint8Array.prototype.slice.call(bytes, headerBytes)) as unknown[];
   } catch {
     return malformed('not decodable');
   }
-  const message = Array.isArray(items) ? messageOf(items as unknown[]) : undefined;
+  if (isSeq(items[0]) && items[0] > numberMax) return { kind: 'unknown' };
+  const message = messageOf(items);
   return message ? { kind: 'message', message } : malformed('invalid fields');
 }
 
@@ -202,37 +207,34 @@ function entryFields(entry: WireEntry): readonly unknown[] {
   ];
 }
 
-function messageOf([number, a, b, c, d, e, f, ...rest]: readonly unknown[]): WireMessage | undefined {
-  if (rest.length > 0) return undefined;
+function messageOf([number, a, b, c, d, e, f]: readonly unknown[]): WireMessage | undefined {
   switch (number) {
     case numberOf.hello:
-      return isClusterId(a) && isNodeId(b) && isText(c, storageIdBytesMax) && absent(d, e, f)
+      return isClusterId(a) && isNodeId(b) && isText(c, storageIdBytesMax)
         ? { kind: 'hello', clusterId: a, nodeId: b, storageId: c }
         : undefined;
     case numberOf.goodbye: {
       const reason = goodbyeReasons[a as number];
-      return reason && isText(b, 256) && isText(c, 256) && absent(d, e, f)
-        ? { kind: 'goodbye', reason, ours: b, theirs: c }
-        : undefined;
+      return reason && isText(b, 256) && isText(c, 256) ? { kind: 'goodbye', reason, ours: b, theirs: c } : undefined;
     }
     case numberOf['epoch-histories']:
-      return withItems(a, lineageItemOf, absent(b, c, d, e, f), (items) => ({ kind: 'epoch-histories', items }));
+      return withItems(a, lineageItemOf, (items) => ({ kind: 'epoch-histories', items }));
     case numberOf.positions:
-      return withItems(a, positionItemOf, absent(b, c, d, e, f), (items) => ({ kind: 'positions', items }));
+      return withItems(a, positionItemOf, (items) => ({ kind: 'positions', items }));
     case numberOf.entries:
-      return withItems(a, groupOf, absent(b, c, d, e, f), (groups) => ({ kind: 'entries', groups }));
+      return withItems(a, groupOf, (groups) => ({ kind: 'entries', groups }));
     case numberOf.appended:
-      return withItems(a, appendedOf, absent(b, c, d, e, f), (items) => ({ kind: 'appended', items }));
+      return withItems(a, appendedOf, (items) => ({ kind: 'appended', items }));
     case numberOf.heartbeat:
-      return withItems(a, heartbeatItemOf, absent(b, c, d, e, f), (items) => ({ kind: 'heartbeat', items }));
+      return withItems(a, heartbeatItemOf, (items) => ({ kind: 'heartbeat', items }));
     case numberOf.refused: {
       const reason = refusalReasons[c as number];
-      return isPartition(a) && isEpoch(b) && reason && isSeq(d) && isSeq(e) && absent(f)
+      return isPartition(a) && isEpoch(b) && reason && isSeq(d) && isSeq(e)
         ? { kind: 'refused', partition: a, epoch: b, reason, promised: d, seq: e }
         : undefined;
     }
     case numberOf.fence:
-      return isPartition(a) && isEpoch(b) && absent(c, d, e, f) ? { kind: 'fence', partition: a, epoch: b } : undefined;
+      return isPartition(a) && isEpoch(b) ? { kind: 'fence', partition: a, epoch: b } : undefined;
     case numberOf.fenced: {
       const lineage = stepsOf(f, e);
       return isPartition(a) && isEpoch(b) && isFlag(c) && isSeq(d) && isSeq(e) && lineage
@@ -241,7 +243,7 @@ function messageOf([number, a, b, c, d, e, f, ...rest]: readonly unknown[]): Wir
     }
     case numberOf.offer:
       return isPartition(a) && isEpoch(b) && isSeq(c)
-        ? withItems(d, offeredEntryOf, absent(e, f), (entries) => ({
+        ? withItems(d, offeredEntryOf, (entries) => ({
             kind: 'offer',
             partition: a,
             epoch: b,
@@ -250,12 +252,10 @@ function messageOf([number, a, b, c, d, e, f, ...rest]: readonly unknown[]): Wir
           }))
         : undefined;
     case numberOf.offered:
-      return isPartition(a) && isEpoch(b) && isSeq(c) && absent(d, e, f)
-        ? { kind: 'offered', partition: a, epoch: b, id: c }
-        : undefined;
+      return isPartition(a) && isEpoch(b) && isSeq(c) ? { kind: 'offered', partition: a, epoch: b, id: c } : undefined;
     case numberOf['check-epoch']:
     case numberOf['epoch-checked']:
-      return isPartition(a) && isEpoch(b) && isSeq(c) && absent(d, e, f)
+      return isPartition(a) && isEpoch(b) && isSeq(c)
         ? { kind: number === numberOf['check-epoch'] ? 'check-epoch' : 'epoch-checked', partition: a, epoch: b, id: c }
         : undefined;
     case numberOf['snapshot-begin']: {
@@ -275,12 +275,12 @@ function messageOf([number, a, b, c, d, e, f, ...rest]: readonly unknown[]): Wir
         ? { kind: 'snapshot-chunk', partition: a, epoch: b, cursor: c, next: d, bytes: e, checksum: f }
         : undefined;
     case numberOf['snapshot-end']:
-      return isPartition(a) && isEpoch(b) && isSeq(c) && isUint32(d) && absent(e, f)
+      return isPartition(a) && isEpoch(b) && isSeq(c) && isUint32(d)
         ? { kind: 'snapshot-end', partition: a, epoch: b, chunks: c, checksum: d }
         : undefined;
     case numberOf['snapshot-ack']: {
       const outcome = snapshotOutcomes[d as number];
-      return isPartition(a) && isEpoch(b) && isText(c, cursorBytesMax) && outcome && absent(e, f)
+      return isPartition(a) && isEpoch(b) && isText(c, cursorBytesMax) && outcome
         ? { kind: 'snapshot-ack', partition: a, epoch: b, cursor: c, outcome }
         : undefined;
     }
@@ -290,7 +290,7 @@ function messageOf([number, a, b, c, d, e, f, ...rest]: readonly unknown[]): Wir
 }
 
 function lineageItemOf(value: unknown): EpochHistoryItem | undefined {
-  if (!isTuple(value, 5)) return undefined;
+  if (!hasFields(value, 5)) return undefined;
   const [partition, epoch, seq, committed, steps] = value;
   const lineage = stepsOf(steps, seq);
   return isPartition(partition) && isEpoch(epoch) && isSeq(seq) && isSeq(committed) && lineage
@@ -299,19 +299,17 @@ function lineageItemOf(value: unknown): EpochHistoryItem | undefined {
 }
 
 function positionItemOf(value: unknown): PositionItem | undefined {
-  if (isTuple(value, 5)) {
-    const item = positionItemOf(value.slice(0, 4));
-    return item && value[4] === 1 ? { ...item, needsSnapshot: true } : undefined;
-  }
-  if (!isTuple(value, 4)) return undefined;
-  const [partition, epoch, seq, resumeFields] = value;
+  if (!hasFields(value, 4)) return undefined;
+  const [partition, epoch, seq, resumeFields, needsSnapshot = null] = value;
   const resume = resumeFields === null ? undefined : resumeOf(resumeFields);
   if (resumeFields !== null && !resume) return undefined;
-  return isPartition(partition) && isEpoch(epoch) && isSeq(seq) ? { partition, epoch, seq, resume } : undefined;
+  if (!isPartition(partition) || !isEpoch(epoch) || !isSeq(seq)) return undefined;
+  if (needsSnapshot === null) return { partition, epoch, seq, resume };
+  return needsSnapshot === 1 ? { partition, epoch, seq, resume, needsSnapshot: true } : undefined;
 }
 
 function resumeOf(value: unknown): SnapshotResume | undefined {
-  if (!isTuple(value, 5)) return undefined;
+  if (!hasFields(value, 5)) return undefined;
   const [epoch, seq, cursor, chunks, checksum] = value;
   return isEpoch(epoch) && isSeq(seq) && isText(cursor, cursorBytesMax) && isSeq(chunks) && isUint32(checksum)
     ? { at: { epoch, seq }, cursor, chunks, checksum }
@@ -319,26 +317,18 @@ function resumeOf(value: unknown): SnapshotResume | undefined {
 }
 
 function groupOf(value: unknown): EntryGroup | undefined {
-  if (isTuple(value, 7)) {
-    const [group, durable] = [groupOf(value.slice(0, 6)), value[6]];
-    return group && isSeq(durable) ? { ...group, durable } : undefined;
-  }
-  if (!isTuple(value, 6)) return undefined;
-  const [partition, epoch, firstSeq, prevEpoch, committed, fields] = value;
+  if (!hasFields(value, 6)) return undefined;
+  const [partition, epoch, firstSeq, prevEpoch, committed, fields, durable = null] = value;
   const entries = listOf(fields, entryOf, itemsMax);
-  return isPartition(partition) &&
-    isEpoch(epoch) &&
-    isSeq(firstSeq) &&
-    firstSeq >= 1 &&
-    isSeq(prevEpoch) &&
-    isSeq(committed) &&
-    entries
-    ? { partition, epoch, firstSeq, previousEpoch: prevEpoch, committed, entries }
-    : undefined;
+  const hasPlace = isPartition(partition) && isEpoch(epoch) && isSeq(firstSeq) && firstSeq >= 1 && isSeq(prevEpoch);
+  if (!hasPlace || !isSeq(committed) || !entries) return undefined;
+  const group = { partition, epoch, firstSeq, previousEpoch: prevEpoch, committed, entries };
+  if (durable === null) return group;
+  return isSeq(durable) ? { ...group, durable } : undefined;
 }
 
 function entryOf(value: unknown): WireEntry | undefined {
-  if (!isTuple(value, 6)) return undefined;
+  if (!hasFields(value, 6)) return undefined;
   const [epoch, high, low, origin, payload, checksum] = value;
   // A clock that received the maximum timestamp could never advance again, so the upper half of the range is refused.
   return isEpoch(epoch) &&
@@ -353,20 +343,20 @@ function entryOf(value: unknown): WireEntry | undefined {
 }
 
 function offeredEntryOf(value: unknown): OfferedEntry | undefined {
-  if (!isTuple(value, 7)) return undefined;
+  if (!hasFields(value, 7)) return undefined;
   const seq = value[6];
-  const entry = entryOf(value.slice(0, 6));
+  const entry = entryOf(value);
   return entry && isSeq(seq) && seq >= 1 ? { ...entry, seq } : undefined;
 }
 
 function appendedOf(value: unknown): { partition: number; epoch: number; seq: number } | undefined {
-  if (!isTuple(value, 3)) return undefined;
+  if (!hasFields(value, 3)) return undefined;
   const [partition, epoch, seq] = value;
   return isPartition(partition) && isEpoch(epoch) && isSeq(seq) ? { partition, epoch, seq } : undefined;
 }
 
 function heartbeatItemOf(value: unknown): HeartbeatItem | undefined {
-  if (!isTuple(value, 4)) return undefined;
+  if (!hasFields(value, 4)) return undefined;
   const [partition, epoch, committed, seq] = value;
   return isPartition(partition) && isEpoch(epoch) && isSeq(committed) && isSeq(seq)
     ? { partition, epoch, committed, seq }
@@ -374,7 +364,7 @@ function heartbeatItemOf(value: unknown): HeartbeatItem | undefined {
 }
 
 function takenUpOf(value: unknown): ReappendedRange | undefined {
-  if (!isTuple(value, 4)) return undefined;
+  if (!hasFields(value, 4)) return undefined;
   const [epoch, from, to, at] = value;
   return isEpoch(epoch) && isSeq(from) && isSeq(to) && from <= to && isSeq(at) ? { epoch, from, to, at } : undefined;
 }
@@ -384,7 +374,7 @@ function stepsOf(value: unknown, seq: unknown): readonly EpochStart[] | undefine
   const steps = listOf(
     value,
     (fields) => {
-      if (!isTuple(fields, 2)) return undefined;
+      if (!hasFields(fields, 2)) return undefined;
       const [epoch, firstSeq] = fields;
       return isEpoch(epoch) && isSeq(firstSeq) ? { epoch, firstSeq } : undefined;
     },
@@ -396,10 +386,9 @@ function stepsOf(value: unknown, seq: unknown): readonly EpochStart[] | undefine
 function withItems<T, M extends WireMessage>(
   value: unknown,
   itemOf: (value: unknown) => T | undefined,
-  whole: boolean,
   make: (items: readonly T[]) => M,
 ): M | undefined {
-  const items = whole ? listOf(value, itemOf, itemsMax) : undefined;
+  const items = listOf(value, itemOf, itemsMax);
   return items && make(items);
 }
 
@@ -422,8 +411,8 @@ function hlcOfHalves(high: number, low: number): Hlc {
   return hlcFromBigInt((BigInt(high) << 32n) | BigInt(low));
 }
 
-const absent = (...values: readonly unknown[]): boolean => values.every((value) => value === undefined);
-const isTuple = (value: unknown, length: number): value is unknown[] => Array.isArray(value) && value.length === length;
+const hasFields = (value: unknown, length: number): value is unknown[] =>
+  Array.isArray(value) && value.length >= length;
 const isWholeUpTo = (value: unknown, max: number): value is number =>
   typeof value === 'number' && Number.isInteger(value) && value >= 0 && value <= max && !Object.is(value, -0);
 const isUint32 = (value: unknown): value is number => isWholeUpTo(value, 0xffff_ffff);

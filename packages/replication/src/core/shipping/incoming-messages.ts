@@ -50,6 +50,7 @@ export class IncomingMessages {
       this.#shared.counters.messagesMalformed++;
       return this.#peers.refuse(stream, 'malformed', 'a message of replication', outcome.reason, now);
     }
+    if (outcome.kind === 'unknown') return;
     const { message } = outcome;
     this.#peers.heardOf(stream, now);
     if (message.kind !== 'heartbeat' || message.items.length > 0) this.#parts.endRest();

@@ -3,7 +3,8 @@ import type { EpochStart, Position } from './epoch-history.js';
 import type { ReappendedRange } from './diverged-entries.js';
 
 /**
- * The version of the protocol. Both ends must have the same one. It is raised whenever the bytes of a message change.
+ * The version of the protocol. Both ends must have the same one. A new kind of message or a further field needs no other
+ * version, but only a peer that is known to skip or understand it may get it.
  */
 export const protocolVersion = 1;
 

@@ -15,7 +15,6 @@ import type { ReplicaLinks } from './replica-links.js';
 import type { LogSettings } from './settings.js';
 import type { ShippingDriver } from './shipping-driver.js';
 
-const appendBytesMax = 1024 * 1024;
 const appendOptions = { ack: true, signal: true };
 const listCall = 'an append of several entries';
 
@@ -57,9 +56,10 @@ export class Appender {
       throw new OptionsError('ack', `must be one of ${ackLevels.join(', ')}, not ${describeValue(ack)}`);
     if (ack === 'replica' && this.#settings.replicas.ids.length === 1)
       throw new OptionsError('ack', 'cannot be replica in a log without replicas');
-    return Array.isArray(given)
-      ? this.#appendList(given, ack, signal)
-      : this.#add(encodeEntry(bytesOf(given), this.#slabs), ack, signal);
+    if (Array.isArray(given)) return this.#appendList(given, ack, signal);
+    const bytes = bytesOf(given);
+    this.#links.limits.check('an entry', bytes.length);
+    return this.#add(encodeEntry(bytes, this.#slabs), ack, signal);
   }
 
   /** Appends a record that readers never see, and resolves to its position once it is committed. */
@@ -75,8 +75,7 @@ export class Appender {
     const entries = Array.from(given, bytesOf);
     if (entries.length === 0) return [];
     const bytes = entries.reduce((sum, { length }) => sum + length, 0);
-    if (bytes > appendBytesMax)
-      throw new EngramError('payload_too_large', `a list has at most ${appendBytesMax} bytes in all, not ${bytes}`);
+    this.#links.limits.check('a list', bytes);
     if (entries.length === 1) return [await this.#add(encodeEntry(entries[0]!), ack, signal)];
     this.#driver.gate.want();
     const last = await this.#add(encodeList(entries), ack, signal);
@@ -157,7 +156,5 @@ function bytesOf(given: unknown): Uint8Array {
   const bytes = typeof given === 'string' ? Buffer.from(given) : given;
   if (!isBytes(bytes))
     throw wrongArgument(`append takes bytes or a string, or a list of them, not ${describeValue(given)}`);
-  if (bytes.length > appendBytesMax)
-    throw new EngramError('payload_too_large', `an entry has at most ${appendBytesMax} bytes, not ${bytes.length}`);
   return bytes;
 }

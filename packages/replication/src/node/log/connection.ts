@@ -1,8 +1,8 @@
+import { framePrefixBytes, FrameReader } from '@engram/kernel/internal/node';
 import { messageBytesMax } from '../../core/shipping/codec.js';
 import { systemCode } from '../file-system.js';
 import type { LogSocket } from './sockets.js';
 
-const lengthBytes = 4;
 const greetingBytesMax = 4_096;
 /** A copy of a longer message would need memory of its own, which hastens the next full garbage collection. */
 const copiedBytesMax = 4_096;
@@ -20,9 +20,7 @@ export class Connection {
   receiver: Receiver | undefined;
   readonly #socket: LogSocket;
   readonly #open: Set<Connection>;
-  #chunks: Buffer[] = [];
-  #bytes = 0;
-  #wanted = lengthBytes;
+  readonly #frames = new FrameReader();
   #bytesMax = greetingBytesMax;
   readonly #held: Uint8Array[] = [];
 
@@ -47,7 +45,7 @@ export class Connection {
    */
   send(message: Uint8Array, hasMore = false): void {
     if (!this.#open.has(this)) return;
-    const length = Buffer.allocUnsafe(lengthBytes);
+    const length = Buffer.allocUnsafe(framePrefixBytes);
     length.writeUInt32BE(message.length);
     this.#held.push(length, message);
     if (hasMore) return;
@@ -69,20 +67,14 @@ export class Connection {
   }
 
   #received(chunk: Buffer): void {
-    this.#chunks.push(chunk);
-    this.#bytes += chunk.length;
-    if (this.#bytes < this.#wanted) return this.receiver?.progress?.();
-    let rest = this.#chunks.length === 1 ? chunk : Buffer.concat(this.#chunks);
-    while (this.#open.has(this)) {
-      const length = rest.length < lengthBytes ? 0 : rest.readUInt32BE();
-      if (length > this.#bytesMax) return this.close(`it speaks another protocol; ${otherKey}`);
-      this.#wanted = lengthBytes + length;
-      if (rest.length < this.#wanted) break;
+    this.#frames.push(chunk);
+    let frame = this.#frames.next(this.#bytesMax);
+    if (frame === undefined) return this.receiver?.progress?.();
+    while (frame !== undefined && this.isOpen) {
+      if (frame === 'too-large') return this.close(`it speaks another protocol; ${otherKey}`);
       this.#bytesMax = messageBytesMax;
-      this.receiver?.message(rest.subarray(lengthBytes, this.#wanted));
-      rest = rest.subarray(this.#wanted);
+      this.receiver?.message(frame);
+      frame = this.#frames.next(this.#bytesMax);
     }
-    this.#chunks = rest.length > 0 ? [rest] : [];
-    this.#bytes = rest.length;
   }
 }

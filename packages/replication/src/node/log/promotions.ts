@@ -1,12 +1,13 @@
 import { EngramError, nowMs, type NodeId } from '@engram/kernel';
 import { backoffMs } from '@engram/kernel/internal/timing';
 import type { Position } from '../../core/index.js';
+import type { Request } from '../../core/log/call-messages.js';
 import { comparePositions } from '../../core/shipping/epoch-history.js';
 import { highestPromise, type ReplicaReport } from '../../core/log/replica-set.js';
 import { resumptionOf, wasReclaiming } from '../../core/log/resumption.js';
 import { messageOf } from './errors.js';
 import type { LogStorage } from './log-storage.js';
-import type { ReplicaLinks, Request } from './replica-links.js';
+import type { ReplicaLinks } from './replica-links.js';
 import type { LogSettings } from './settings.js';
 import type { ShippingDriver } from './shipping-driver.js';
 
@@ -134,7 +135,7 @@ export class Promotions {
     const reports = await this.#links.askEach({ kind: 'report' });
     for (const other of reports)
       if (!other.logId && other.founder !== founder)
-        this.#links.problems.set(other.id, `its option primary is ${other.founder}, not ${founder}`);
+        this.#links.noteMismatch(other.id, { reason: `its option primary is ${other.founder}, not ${founder}` });
     if (!replicas.admit(id, reports)) return false;
     // A candidate may have won and lost its disk during the first round. Those that it fenced tell so in the second.
     const admission = replicas.admit(id, await this.#links.askEach({ kind: 'report' }));

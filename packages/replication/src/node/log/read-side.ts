@@ -1,3 +1,4 @@
+import type { Request } from '../../core/log/call-messages.js';
 import type { ReplicaReport } from '../../core/log/replica-set.js';
 import { Consumers } from './consumers.js';
 import { contactProblem, regainContact } from './contact-problem.js';
@@ -7,7 +8,6 @@ import { QuorumContact } from './quorum-contact.js';
 import { ReadBarrier } from './read-barrier.js';
 import { ReaderHolds } from './reader-holds.js';
 import { Readers } from './readers.js';
-import type { Request } from './replica-links.js';
 import type { ReplicaParts } from './replica-parts.js';
 import { RoomWatch } from './room-watch.js';
 import { Snapshots } from './snapshots.js';

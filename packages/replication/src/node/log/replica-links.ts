@@ -1,38 +1,24 @@
 import { after, type NodeId } from '@engram/kernel';
-import { isClusterId } from '@engram/kernel/internal/core';
-import { stageOf } from '../../core/log/format-stage.js';
+import {
+  decodeRequest,
+  decodeResponse,
+  encodeRequest,
+  encodeResponse,
+  type Greeting,
+  type ReceivedRequest,
+  type ReceivedResponse,
+  type Request,
+  type Response,
+} from '../../core/log/call-messages.js';
+import { EntryLimits } from '../../core/log/entry-limits.js';
 import type { ReplicaReport } from '../../core/log/replica-set.js';
 import { Connection, type Receiver } from './connection.js';
 import { messageOf } from './errors.js';
 import type { FormatGate } from './format-gate.js';
 import { KeptConnections } from './kept-connections.js';
+import { ReplicaMatching, type Mismatch } from './replica-matching.js';
 import type { LogSettings } from './settings.js';
 import type { LogSocket } from './sockets.js';
-
-/**
- * A connection begins with one request and its response, the report of the replica, both in JSON. After `stream` it carries
- * the messages of the shipping core. After a report with `staysOpen`, it carries further requests.
- * After the others, the caller closes it.
- */
-export type Request =
-  /** With `cursor`, the report has the position of that local cursor. A restarted primary sets `isResuming`. */
-  | {
-      readonly kind: 'report';
-      readonly cursor?: string;
-      readonly isResuming?: boolean;
-      readonly wantsRoom?: boolean;
-      readonly wantsTrimmable?: boolean;
-      readonly staysOpen?: boolean;
-    }
-  | { readonly kind: 'stream' }
-  /** The primary is closing: promote yourself. */
-  | { readonly kind: 'take-over' }
-  /** The connection goes on to carry a snapshot of the application. */
-  | { readonly kind: 'snapshot' }
-  /** Promise to refuse lower epochs. */
-  | { readonly kind: 'fence'; readonly epoch: number }
-  /** The candidate of this epoch is behind: become the interim primary. */
-  | { readonly kind: 'ship'; readonly epoch: number };
 
 export interface Responder {
   gate(): Pick<FormatGate, 'stage' | 'heard'>;
@@ -43,7 +29,8 @@ export interface Responder {
   sendSnapshot(connection: Connection): void;
 }
 
-const version = 2;
+type Refusal = Extract<Response, { kind: 'refused' }>;
+
 const stragglerMs = 200;
 const timeoutsMs = { report: 2_000, stream: 2_000, snapshot: 2_000, 'take-over': 3_000, fence: 10_000, ship: 20_000 };
 
@@ -51,7 +38,9 @@ const timeoutsMs = { report: 2_000, stream: 2_000, snapshot: 2_000, 'take-over':
 export class ReplicaLinks {
   /** Why the last request to a replica failed. */
   readonly problems = new Map<NodeId, string>();
+  readonly limits: EntryLimits;
   readonly #settings: LogSettings;
+  readonly #matching: ReplicaMatching;
   readonly #responder: Responder;
   readonly #open = new Set<Connection>();
   readonly #dialed = new KeptConnections();
@@ -67,6 +56,8 @@ export class ReplicaLinks {
   constructor(settings: LogSettings, responder: Responder) {
     this.#settings = settings;
     this.#responder = responder;
+    this.#matching = new ReplicaMatching(settings);
+    this.limits = new EntryLimits(settings.id, settings.replicas.ids, settings.entryLimit);
   }
 
   /** Whether this replica and those that respond to its requests are a majority. */
@@ -146,6 +137,11 @@ export class ReplicaLinks {
     return !this.#dialed.has(to);
   }
 
+  noteMismatch(other: NodeId, mismatch: Mismatch): void {
+    this.problems.set(other, mismatch.reason);
+    this.#matching.warn(other, mismatch);
+  }
+
   /** Names the replicas that cannot be reached, with the reasons. */
   describeProblems(): string[] {
     return [...this.problems].map(([id, why]) => `${id} at ${this.#settings.addresses.get(id)}: ${why}`).sort();
@@ -190,18 +186,14 @@ export class ReplicaLinks {
       const cancel = after(clock, timeoutMs, () => connection.close(`no response within ${timeoutMs} ms`));
       connection.receiver = {
         message: (bytes) => {
-          const response = decode(bytes);
-          const { report, refused } = response;
-          if (!isReport(report, to))
-            return connection.close(typeof refused === 'string' ? refused : 'its response is malformed');
-          if (isTooOld(response)) return connection.close(tooOld(to));
-          this.#responder.gate().heard(to, stageOf(response['stage']));
+          const response = this.#checked(to, decodeResponse(bytes.toString(), to));
+          if (response.kind === 'refused') return connection.close(response.reason);
           cancel();
           this.problems.delete(to);
           this.#silent.delete(to);
           connection.receiver = undefined;
           responded(connection);
-          resolve(report);
+          resolve(response.report);
         },
         closed: (reason) => {
           cancel();
@@ -211,88 +203,82 @@ export class ReplicaLinks {
         },
       };
       const { logId } = this.#responder.report();
-      const sender = { version, ...this.#greeting(), from, to, replicas: replicas.ids.join(', '), logId };
-      connection.send(encode({ ...request, ...sender }));
+      const parties = { from, to, replicas: replicas.ids.join(', '), logId };
+      connection.send(Buffer.from(encodeRequest(request, parties, this.#greeting())));
     });
+  }
+
+  /** Notes what a response says about its sender. The report of a release that this one cannot work with becomes a refusal. */
+  #checked(from: NodeId, { response, greeting }: ReceivedResponse): Response {
+    if (response.kind === 'refused' && greeting === undefined) return response;
+    const mismatch = this.#matching.ofRelease(from, greeting);
+    if (mismatch) {
+      this.noteMismatch(from, mismatch);
+      return refusal(mismatch.reason, true);
+    }
+    if (response.kind === 'report') this.#heard(from, greeting!);
+    else if (response.isMismatch) this.noteMismatch(from, { reason: response.reason });
+    return response;
   }
 
   #accept(socket: LogSocket): void {
     const connection = new Connection(socket, this.#open);
     if (this.#isClosed) return connection.close();
     const cancel = after(this.#settings.clock, timeoutsMs.ship, () => connection.close());
+    const send = (response: Response): void => connection.send(Buffer.from(encodeResponse(response, this.#greeting())));
     const respond = async (bytes: Buffer): Promise<void> => {
-      connection.receiver = { message: () => connection.close(), closed: cancel };
-      const request = this.#checked(decode(bytes));
-      const report = await this.#responder.respond(request, request.from);
+      const received = decodeRequest(bytes.toString());
+      const request = this.#admitted(received);
+      // A request of a later release does not spoil the connection.
+      if (received.request.kind !== 'unknown')
+        connection.receiver = { message: () => connection.close(), closed: cancel };
+      if (request.kind === 'refused') return send(request);
+      const { from } = received.parties;
+      const report = await this.#responder.respond(request, from);
       const staysOpen = request.kind === 'report' && request.staysOpen === true;
-      connection.send(encode({ report, ...this.#greeting(), staysOpen }));
+      send({ kind: 'report', report, staysOpen });
       if (!(staysOpen || ['stream', 'snapshot'].includes(request.kind)) || !connection.isOpen) return;
       cancel();
       if (staysOpen) {
-        this.#accepted.set(request.from, connection);
+        this.#accepted.set(from, connection);
         connection.receiver = awaitingRequest;
         return;
       }
-      this.problems.delete(request.from);
+      this.problems.delete(from);
       if (request.kind === 'snapshot') return this.#responder.sendSnapshot(connection);
       this.#responder.acceptStream(connection);
-      this.#reopen(request.from);
+      this.#reopen(from);
     };
-    const refuse = (error: unknown): void => connection.send(encode({ refused: messageOf(error) }));
+    const refuse = (error: unknown): void => send(refusal(messageOf(error)));
     const awaitingRequest: Receiver = { message: (bytes) => void respond(bytes).catch(refuse), closed: cancel };
     connection.receiver = awaitingRequest;
   }
 
-  #checked(given: Record<string, unknown>): Request & { readonly from: NodeId } {
-    const { id, replicas } = this.#settings;
-    const { logId } = this.#responder.report();
-    const { kind, epoch, from } = given;
-    if (given['version'] !== version) throw new Error(`it speaks version ${version} of the protocol`);
-    if (given['replicas'] !== replicas.ids.join(', ')) throw new Error(`its replicas are ${replicas.ids.join(', ')}`);
-    if (given['to'] !== id) throw new Error(`replica ${id} listens there`);
-    if (logId && given['logId'] && given['logId'] !== logId) throw new Error('its directory holds another log');
-    const isKnown =
-      kind === 'report' ||
-      kind === 'stream' ||
-      kind === 'take-over' ||
-      kind === 'snapshot' ||
-      ((kind === 'fence' || kind === 'ship') && isCount(epoch));
-    if (!isKnown || !replicas.ids.includes(from as NodeId)) throw new Error('the request is malformed');
-    if (isTooOld(given)) throw new Error(tooOld(from as NodeId));
-    this.#responder.gate().heard(from as NodeId, stageOf(given['stage']));
-    return given as Request & { from: NodeId };
+  /** The request, or its refusal. The versions come first, because another version may mean other things by the same fields. */
+  #admitted({ request, parties, greeting }: ReceivedRequest): Request | Refusal {
+    const { from } = parties;
+    const isReplica = this.#settings.replicas.ids.includes(from);
+    const otherRelease = isReplica ? this.#matching.ofRelease(from, greeting) : undefined;
+    if (otherRelease) {
+      this.noteMismatch(from, otherRelease);
+      return refusal(otherRelease.reason, true);
+    }
+    const mismatch = this.#matching.ofParties(parties, this.#responder.report().logId);
+    if (mismatch) return refusal(mismatch.reason, true);
+    if (!isReplica || request.kind === 'malformed') return refusal('the request is malformed');
+    this.#heard(from, greeting!);
+    return request.kind === 'unknown' ? refusal(`it does not know the request ${request.name}`) : request;
   }
 
-  /**
-   * What every request and response says about its sender. A replica of 0.9.0 refuses a greeting without `isLegacy`.
-   */
-  #greeting(): object {
-    return { stage: this.#responder.gate().stage, isLegacy: false };
+  #heard(from: NodeId, { stage, entryBytesMax }: Greeting): void {
+    this.#responder.gate().heard(from, stage);
+    this.limits.heard(from, entryBytesMax);
   }
-}
 
-/** From release 0.8.0 on, every greeting has `isLegacy`. */
-const isTooOld = (greeting: Record<string, unknown>): boolean => typeof greeting['isLegacy'] !== 'boolean';
-
-/** Both ends show this text. */
-const tooOld = (id: NodeId): string =>
-  `replica ${id} runs a release before 0.8.0; upgrade all replicas to 0.9.0 first, or stop all and start the new release on each`;
-
-const encode = (message: object): Buffer => Buffer.from(JSON.stringify(message));
-const isCount = (value: unknown): boolean => Number.isInteger(value) && Number(value) >= 0 && Number(value) < 2 ** 52;
-
-function decode(bytes: Buffer): Record<string, unknown> {
-  try {
-    return { ...JSON.parse(bytes.toString()) };
-  } catch {
-    return {};
+  #greeting(): Greeting {
+    const { versions, entryLimit } = this.#settings;
+    return { versions, entryBytesMax: entryLimit.own, stage: this.#responder.gate().stage };
   }
 }
 
-function isReport(given: unknown, from: NodeId): given is ReplicaReport {
-  const report = (given ?? {}) as Partial<ReplicaReport>;
-  const { id, logId, promised, committed, position, trimmed = 0, cursor = 0, roomBytes = 0 } = report;
-  const { trimmable = 0 } = report;
-  const counts = [promised, committed, position?.epoch, position?.seq, trimmed, trimmable, cursor];
-  return id === from && (logId === undefined || isClusterId(logId)) && counts.every(isCount) && roomBytes >= 0;
-}
+const refusal = (reason: string, isMismatch = false): Refusal => ({ kind: 'refused', reason, isMismatch });

@@ -9,11 +9,14 @@ import {
   isUnspecified,
   parseAddress,
   type Address,
+  type VersionRange,
 } from '@engram/kernel/internal/core';
 import { addressOption, emitWarning, keyringOf, partsOf, type Keyring } from '@engram/kernel/internal/node';
 import { isPlainObject } from '@engram/kernel/internal/realms';
 import type { ServiceHost } from '@engram/kernel/node';
 import type { ReplicationOptions } from '../../core/index.js';
+import { logVersions } from '../../core/log/call-messages.js';
+import { entryLimit, type EntryLimit } from '../../core/log/entry-limits.js';
 import { ReplicaSet } from '../../core/log/replica-set.js';
 import { replicasMax } from '../../core/shipping/partition-assignment.js';
 import { nodeFileSystem, type LogFileSystem } from '../file-system.js';
@@ -53,7 +56,8 @@ export interface DurableLogOptions {
   readonly host?: ServiceHost | undefined;
 }
 
-export type WarningCode = 'ENGRAM_LOG_HANDLER_FAILED' | 'ENGRAM_LOG_CLAIM_LOST' | 'ENGRAM_LOG_CONSUMER_STUCK';
+export type WarningCode =
+  'ENGRAM_LOG_HANDLER_FAILED' | 'ENGRAM_LOG_CLAIM_LOST' | 'ENGRAM_LOG_CONSUMER_STUCK' | 'ENGRAM_LOG_REPLICA_REFUSED';
 
 export interface LogSettings {
   readonly directory: string;
@@ -71,6 +75,9 @@ export interface LogSettings {
   readonly files: LogFileSystem;
   readonly sockets: Sockets;
   readonly warn: (code: WarningCode, message: string) => void;
+  /** No option sets these two. Simulations change them, to stand for other releases. */
+  readonly versions: VersionRange;
+  readonly entryLimit: EntryLimit;
   /** Simulations shrink these, so that a few entries fill segments and caches. */
   readonly tuning: {
     readonly wal?: Partial<WalOptions>;
@@ -126,6 +133,8 @@ export function settingsOf(options: DurableLogOptions): LogSettings {
     files: files ?? nodeFileSystem,
     sockets: listen && connect ? { listen, connect } : machineSockets(keyring),
     warn: (code, message) => emitWarning(message, { code }),
+    versions: logVersions,
+    entryLimit,
     tuning: { shipping: { heartbeatMs, reconnectMaxMs: 500, batchEntries: 1_024 }, tailBytes: 4 * 1024 * 1024 },
   };
 }

@@ -3,7 +3,7 @@
  * that it has room for, so neither side holds more than a window of chunks.
  */
 export const frames = {
-  /** The position, in decimal digits. */
+  /** The position, in decimal digits. Further fields may follow a space. */
   begin: 0,
   chunk: 1,
   end: 2,
@@ -13,6 +13,11 @@ export const frames = {
   alive: 4,
   credit: 5,
 } as const;
+
+const kinds: ReadonlySet<number> = new Set(Object.values(frames));
+
+/** Whether the frame has a kind of a later release. Both sides skip it. */
+export const isUnknownFrame = (frame: Uint8Array): boolean => frame.length > 0 && !kinds.has(frame[0]!);
 
 export const chunkBytesMax = 256 * 1024;
 export const windowChunks = 8;

@@ -1,7 +1,7 @@
 import { EngramError, type Clock } from '@engram/kernel';
 import { Changes } from './changes.js';
 import type { Connection } from './connection.js';
-import { frameOf, frames, windowChunks } from './snapshot-frames.js';
+import { frameOf, frames, isUnknownFrame, windowChunks } from './snapshot-frames.js';
 
 /** A sender gives a sign of life every second, unless its application blocks the event loop to make the snapshot. */
 const silenceMsMax = 30_000;
@@ -59,7 +59,9 @@ export class SnapshotReceiver {
     const body = frame.subarray(1);
     const hasBegun = this.#position !== undefined;
     this.#signsOfLife++;
-    if (frame[0] === frames.begin && !hasBegun && /^\d{1,15}$/.test(body.toString())) this.#position = Number(body);
+    if (isUnknownFrame(frame)) return;
+    const position = frame[0] === frames.begin ? /^\d{1,15}(?= |$)/.exec(body.toString())?.[0] : undefined;
+    if (position !== undefined && !hasBegun) this.#position = Number(position);
     else if (frame[0] === frames.chunk && hasBegun && this.#chunks.length < windowChunks) this.#chunks.push(body);
     else if (frame[0] === frames.end && hasBegun) this.#isComplete = true;
     else if (frame[0] === frames.failed) this.#connection.close(body.toString());

@@ -8,7 +8,7 @@ import type { Connection } from './connection.js';
 import type { SnapshotSource, SuppliedSnapshot } from './durable-log.js';
 import { messageOf } from './errors.js';
 import type { ReplicaParts } from './replica-parts.js';
-import { chunkBytesMax, frameOf, frames } from './snapshot-frames.js';
+import { chunkBytesMax, frameOf, frames, isUnknownFrame } from './snapshot-frames.js';
 
 const aliveMs = 1_000;
 /** How long a receiver may take no bytes. */
@@ -30,6 +30,7 @@ export class SnapshotSender {
     this.#changes = new Changes(parts.settings.clock);
     connection.receiver = {
       message: (bytes) => {
+        if (isUnknownFrame(bytes)) return;
         if (bytes[0] !== frames.credit) return connection.close();
         this.#credits++;
         this.#changes.notify();
