@@ -121,6 +121,27 @@ test('a primary whose disk is full hands over', async () => {
   expect(await b.append('two')).toBeTypeOf('number');
 });
 
+test('a primary hands over if its disk fills up before it has shipped all its entries', async () => {
+  const { a, b, c, wait } = await threeReplicas({ autoPromote: true });
+  a.adjust = ({ tuning }) => ({
+    tuning: { ...tuning, shipping: { ...tuning.shipping, batchEntries: 1, windowEntries: 1 } },
+  });
+  a.kill();
+  await a.start();
+  await a.call((log) => log.promote());
+  await a.append('two', { ack: 'all' });
+  for (const follower of [b, c]) follower.syncMs = 100;
+  for (const text of ['shipped', 'not shipped']) await a.append(text, { ack: 'local' });
+  a.files.isFull = true;
+  await a.append('x'.repeat(5_000));
+  await wait(3_000);
+  expect(await b.append('three')).toBeTypeOf('number');
+
+  a.files.isFull = false;
+  await wait(5_000);
+  expect(c.texts).toEqual(['one', 'two', 'shipped', 'three', 'not shipped']);
+});
+
 test('a primary stays if the disks of the others are as slow as its own', async () => {
   const { a, b, c, wait } = await threeReplicas({ autoPromote: true });
   for (const each of [a, b, c]) each.syncMs = 4_500;

@@ -72,10 +72,11 @@ export class AutoPromotions {
       const able = reports.filter((one) => one.isVoter && isSound(one) && (one.hasFastDisk || !driver.canWrite));
       const [successor] = candidatesAmong(able);
       if (!successor || !replicas.canElect(able)) continue;
-      // A successor first gets all entries of this replica, unless this one cannot open the files that have them.
-      const isBehind = comparePositions(successor.position, driver.report().position) < 0;
-      if (!isBehind || driver.descriptors.problem !== undefined)
-        await this.#links.ask(successor.id, { kind: 'take-over' });
+      // A successor first gets all entries of this replica. Shipping them needs an open epoch, and the files that have them.
+      const { position, isPrimary } = driver.report();
+      const isBehind = comparePositions(successor.position, position) < 0;
+      const canShip = isPrimary && driver.descriptors.problem === undefined;
+      if (!isBehind || !canShip) await this.#links.ask(successor.id, { kind: 'take-over' });
     }
   }
 
