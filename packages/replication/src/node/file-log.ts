@@ -2,9 +2,18 @@ import { join } from 'node:path';
 import { Driver, EngramError, instant, msBetween, unreachable, type Clock } from '@engram/kernel';
 import { assert, checkOptions, sometimes } from '@engram/kernel/internal/core';
 import { InFlight } from '@engram/kernel/internal/in-flight';
-import { guardOfLock, isDiskFull, isOutOfDescriptors, lossOf, partsOf } from '@engram/kernel/internal/node';
+import {
+  guardOfLock,
+  isDiskFull,
+  isOutOfDescriptors,
+  lossOf,
+  partsOf,
+  signalOf,
+  checkSignal,
+  unlessAborted,
+} from '@engram/kernel/internal/node';
 import { checkNoOptions } from '@engram/kernel/internal/options';
-import { isError } from '@engram/kernel/internal/realms';
+import { isBytes, isError } from '@engram/kernel/internal/realms';
 import { sleep } from '@engram/kernel/node';
 import type { CleanShutdownMarker } from '../core/clean-shutdown-marker.js';
 import { lsn, type LogEntry, type Lsn } from '../core/index.js';
@@ -14,6 +23,7 @@ import { isLong, type LogDemand, type LogHold } from '../core/retention.js';
 import { WriteAheadLogCore } from '../core/write-ahead-log.js';
 import { EndMarker } from './end-marker.js';
 import { createWhole, ignoreMissing, type LogFile, type LogFileSystem } from './file-system.js';
+import type { Waiting } from './log/durable-log.js';
 import { checksum } from './log-directory.js';
 import { readLog, type KnownPlaces, type ReadEntry } from './log-reader.js';
 import type { OpenedLog } from './open-log.js';
@@ -25,9 +35,10 @@ export const LAY_OUT_BYTES = 1024 * 1024;
 const CHECK_EVERY_MS = 100;
 const OPEN_AGAIN_MS = 100;
 const SHORT_BYTES = 2 * 1024 * 1024;
-const appendOptions = { now: true };
+const appendOptions = { now: true, signal: true };
+const waitingOptions = { signal: true };
 
-interface Waiting<Value> {
+interface Pending<Value> {
   readonly resolve: (value: Value) => void;
   readonly reject: (error: Error) => void;
 }
@@ -46,15 +57,15 @@ export class FileLog implements WriteAheadLog {
   readonly #driver: Driver<LogEvent, LogEffect>;
   /** The files that are open for writing: the newest segment and, while it is being finished, the previous one. */
   readonly #files = new Map<Lsn, SegmentFile>();
-  readonly #appends = new InFlight<number, Waiting<{ first: Lsn; last: Lsn }>>();
+  readonly #appends = new InFlight<number, Pending<{ first: Lsn; last: Lsn }>>();
   #gathered: AppendCall[] = [];
   #nextId = 1;
   #writeBeganAt = instant(0);
-  #checkpoints: Waiting<void>[] = [];
-  #rolls: Waiting<Lsn>[] = [];
+  #checkpoints: Pending<void>[] = [];
+  #rolls: Pending<Lsn>[] = [];
   #deletion: Promise<void> = Promise.resolve();
   #closing: Promise<void> | undefined;
-  #closed: Waiting<void> | undefined;
+  #closed: Pending<void> | undefined;
   #defect: Error | undefined;
   /** Set once the directory is found to be removed or replaced. */
   #loss: Error | undefined;
@@ -97,8 +108,10 @@ export class FileLog implements WriteAheadLog {
   }
 
   append(entries: readonly LogEntry[], options?: AppendOptions): Promise<{ first: Lsn; last: Lsn }> {
-    return new Promise((resolve, reject) => {
+    let signal: AbortSignal | undefined;
+    const appended = new Promise<{ first: Lsn; last: Lsn }>((resolve, reject) => {
       if (options !== undefined) checkOptions('append', options, appendOptions);
+      signal = signalOf(options);
       const id = this.#nextId++;
       this.#appends.set(id, { resolve, reject });
       this.#gathered.push({ id, entries });
@@ -106,21 +119,25 @@ export class FileLog implements WriteAheadLog {
       // Calls from the same turn of the event loop share a group, even if the disk is idle.
       if (this.#gathered.length === 1) this.#clock.soon(() => this.#handOver());
     });
+    return unlessAborted(appended, signal);
   }
 
-  read(from: Lsn, buffer?: Uint8Array): AsyncIterable<ReadEntry> {
-    checkNoOptions('read', buffer);
-    return readLog(this.#fileSystem, this.#directory, () => this.#core.segments, from, this.#places, buffer);
+  read(from: Lsn, given?: Waiting | Uint8Array): AsyncIterable<ReadEntry> {
+    const buffer = isBytes(given) ? given : undefined;
+    const { signal } = isBytes(given) ? {} : checked('read', given);
+    checkSignal(signal);
+    const entries = readLog(this.#fileSystem, this.#directory, () => this.#core.segments, from, this.#places, buffer);
+    return signal ? untilAborted(entries, signal) : entries;
   }
 
-  async checkpoint(applied: Lsn, options?: unknown): Promise<void> {
-    checkNoOptions('checkpoint', options);
-    return this.#checkpoint(applied, false);
+  async checkpoint(applied: Lsn, options?: Waiting): Promise<void> {
+    const signal = signalOf(checked('checkpoint', options));
+    return unlessAborted(this.#checkpoint(applied, false), signal);
   }
 
-  async discard(applied: Lsn, options?: unknown): Promise<void> {
-    checkNoOptions('discard', options);
-    return this.#checkpoint(applied, true);
+  async discard(applied: Lsn, options?: Waiting): Promise<void> {
+    const signal = signalOf(checked('discard', options));
+    return unlessAborted(this.#checkpoint(applied, true), signal);
   }
 
   trim(applied: Lsn, demand: LogDemand): Promise<void> {
@@ -142,13 +159,15 @@ export class FileLog implements WriteAheadLog {
     this.#needed = needed;
   }
 
-  roll(options: unknown = undefined): Promise<Lsn> {
-    return new Promise((resolve, reject) => {
-      checkNoOptions('roll', options);
+  roll(options: Waiting = {}): Promise<Lsn> {
+    let signal: AbortSignal | undefined;
+    const rolled = new Promise<Lsn>((resolve, reject) => {
+      signal = signalOf(checked('roll', options));
       this.#handOver();
       this.#rolls.push({ resolve, reject });
       this.#dispatch({ kind: 'roll' });
     });
+    return unlessAborted(rolled, signal);
   }
 
   #checkpoint(applied: Lsn, discards: boolean, demand?: LogDemand): Promise<void> {
@@ -361,7 +380,7 @@ export class FileLog implements WriteAheadLog {
     this.#closed?.reject(defect);
   }
 
-  #settle(id: number): Waiting<{ first: Lsn; last: Lsn }> | undefined {
+  #settle(id: number): Pending<{ first: Lsn; last: Lsn }> | undefined {
     const waiting = this.#appends.get(id);
     this.#appends.delete(id);
     return waiting;
@@ -387,6 +406,19 @@ export class FileLog implements WriteAheadLog {
 
   #path(segment: Lsn): string {
     return join(this.#directory, segmentFileName(segment));
+  }
+}
+
+function checked(method: string, options: Waiting = {}): Waiting {
+  checkOptions(method, options, waitingOptions);
+  return options;
+}
+
+async function* untilAborted(entries: AsyncIterable<ReadEntry>, signal: AbortSignal): AsyncGenerator<ReadEntry> {
+  signal.throwIfAborted();
+  for await (const entry of entries) {
+    signal.throwIfAborted();
+    yield entry;
   }
 }
 

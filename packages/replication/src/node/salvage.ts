@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { EngramError } from '@engram/kernel';
 import { checkOptions, describeValue } from '@engram/kernel/internal/core';
-import { guardedFiles, guardOfLock, systemRandom } from '@engram/kernel/internal/node';
+import { guardedFiles, guardOfLock, signalOf, systemRandom } from '@engram/kernel/internal/node';
 import { internalOption } from '@engram/kernel/internal/options';
 import { lsn, type Lsn, type SalvageLoss } from '../core/index.js';
 import { CLEAN_SHUTDOWN_FILE } from '../core/clean-shutdown-marker.js';
@@ -27,6 +27,8 @@ export interface SalvageOptions {
   readonly dryRun?: boolean;
   /** As for `openWriteAheadLog`. No position up to this one is reused. @default 0 */
   readonly knownDurableLsn?: number;
+  /** Aborts the salvage, unless it has begun to replace the files. The log is then unchanged. */
+  readonly signal?: AbortSignal | undefined;
   /** @default the machine's */
   readonly fileSystem?: LogFileSystem;
 }
@@ -71,13 +73,15 @@ export async function salvageLog(directory: string, options: SalvageOptions = {}
   checkOptions<SalvageOptions>('salvageLog', options, {
     dryRun: true,
     knownDurableLsn: true,
+    signal: true,
     fileSystem: internalOption,
   });
   const { dryRun = false, fileSystem = nodeFileSystem } = options;
   const known = lsn(options.knownDurableLsn ?? 0);
+  const signal = signalOf(options);
   const unlock = dryRun ? undefined : await lockLog(fileSystem, directory);
   try {
-    return await salvageLocked(guardedFiles(fileSystem, guardOfLock(unlock)), directory, known, dryRun);
+    return await salvageLocked(guardedFiles(fileSystem, guardOfLock(unlock)), directory, known, dryRun, signal);
   } finally {
     await unlock?.();
   }
@@ -88,6 +92,7 @@ async function salvageLocked(
   directory: string,
   known: Lsn,
   dryRun: boolean,
+  signal?: AbortSignal,
 ): Promise<SalvageReport> {
   const listed = await listLogDirectory(fileSystem, directory);
   if (listed.salvageUnfinished) {
@@ -100,6 +105,7 @@ async function salvageLocked(
     return resume(fileSystem, directory, known);
   }
   const { outcome: found } = await recoverDirectory(fileSystem, directory, listed, known);
+  signal?.throwIfAborted();
   if (found.kind === 'recovered')
     return { needed: false, dryRun, resumed: false, entriesKept: found.entries, losses: [], moved: [], written: [] };
 
@@ -112,6 +118,7 @@ async function salvageLocked(
       await attempt(`writing ${file}`, createStaged(fileSystem, join(directory, `${file}${SALVAGED_SUFFIX}`), bytes));
   };
   for (const segment of listed.segments) {
+    signal?.throwIfAborted();
     const path = join(directory, segment.file);
     const replacement = salvage.segment(segment.lsn, await attempt(`reading ${path}`, fileSystem.readWhole(path)));
     if (replacement === undefined) continue;
