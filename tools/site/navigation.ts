@@ -18,7 +18,8 @@ interface Section {
 }
 
 const otherPackages = /^packages\/(?:embedder|engine|kernel|memory|peers|rpc)\//;
-const references = /^docs\/(?:benchmarks|configuration|glossary|guarantees|metrics|platforms|recall-quality)\.md$/;
+const references =
+  /^docs\/(?:benchmarks|configuration|conventions|glossary|guarantees|metrics|platforms|recall-quality)\.md$/;
 
 /** A page belongs to the last section that matches it. */
 const sections: readonly Section[] = [
