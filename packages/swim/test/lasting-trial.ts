@@ -8,6 +8,9 @@ import { RouteWorld } from './route-world.js';
 const limits = { outageMsMax: 20_000, falseClaimMsMax: 30_000, restMs: 12_000 };
 const watchMsMax = 60_000;
 const roundMs = 1_000;
+/** More than a member with `lowLimits` takes. */
+const large = new Uint8Array(30_000);
+const lowLimits = { messageBytesMax: 20_000, streamBytesMax: 24_096, syncEntriesMax: 16, metadataBytesMax: 4_000 };
 
 type Event = (sim: RouteWorld, victim: string, random: Random) => unknown;
 
@@ -70,10 +73,16 @@ export async function lastingTrial(seed: number): Promise<LastingResult> {
   return judge.result(story);
 }
 
-/** Members differ in their metadata, and in whether they remember their peers and starts. */
+/** Members differ in their metadata, their limits, their presets, and in whether they remember their peers and starts. */
 function optionsOf(random: Random): Partial<CreateSwimOptions> {
-  const metadata = new Uint8Array(random.pick([0, 20, 4_000]));
-  return { metadata, ...(random.chance(0.5) && { directory: 'data' }) };
+  const hasLowLimits = random.chance(0.3);
+  const metadata = new Uint8Array(random.pick([0, 20, hasLowLimits ? 4_000 : 5_000]));
+  return {
+    metadata,
+    ...(hasLowLimits && { protocol: lowLimits }),
+    ...(random.chance(0.2) && { preset: random.pick(['fast', 'lan'] as const) }),
+    ...(random.chance(0.5) && { directory: 'data' }),
+  };
 }
 
 async function watch(sim: RouteWorld, judge: ServiceJudge, victim: string | undefined): Promise<void> {
@@ -103,8 +112,16 @@ function probe(sim: RouteWorld, judge: ServiceJudge): void {
         ({ message }: Error) => judge.failed(service, message),
       );
   }
+  sendLarge(sim);
   // A broadcast that is refused shows as one that does not arrive.
   for (const node of sim.nodes.values()) node.broadcast('news', '').catch(() => undefined);
+}
+
+/** One member, in turn, sends what some do not take. That may fail, but must not keep the small calls from being served. */
+function sendLarge({ nodes, world }: RouteWorld): void {
+  const node = [...nodes.values()][Math.floor(world.nowMs / roundMs) % nodes.size];
+  node?.query(large, { topic: 'large' }).catch(() => undefined);
+  node?.broadcast('large', large).catch(() => undefined);
 }
 
 function pairsOf({ nodes }: RouteWorld): [from: string, to: string][] {

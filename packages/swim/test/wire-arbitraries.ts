@@ -2,7 +2,13 @@ import * as fc from 'fast-check';
 import { parseNodeId } from '@engram/kernel';
 import type { Address, Identity, MemberState } from '../src/core/index.js';
 import { generationMax, incarnationMax } from '../src/core/membership/member.js';
-import type { Claim, ClaimedMetadata, WireMessage } from '../src/core/transport/wire.js';
+import {
+  openingPurposes,
+  openingToken,
+  type Claim,
+  type ClaimedMetadata,
+  type WireMessage,
+} from '../src/core/transport/wire.js';
 
 const uint32 = fc.integer({ min: 0, max: 2 ** 32 - 1 });
 export const nodeIds = fc
@@ -21,6 +27,16 @@ export const identities: fc.Arbitrary<Identity> = fc.record({
   generation: generations,
   incarnation: incarnations,
 });
+
+const scalar = fc.oneof(fc.constant(null), fc.boolean(), fc.integer(), fc.string(), bytes);
+/** What a later version may append to a message. */
+export const furtherFields = fc.array(
+  fc.oneof(scalar, fc.array(fc.oneof(scalar, fc.array(scalar)), { maxLength: 3 })),
+  {
+    minLength: 1,
+    maxLength: 4,
+  },
+);
 
 const metadata: fc.Arbitrary<ClaimedMetadata | undefined> = fc.option(
   fc.oneof(
@@ -69,6 +85,7 @@ const remarks: fc.Arbitrary<WireMessage> = fc.oneof(
   claims,
   fc.record({ kind: fc.constant('ack' as const), seq: uint32, unknownSender: fc.boolean() }),
   fc.record({ kind: fc.constant('nack' as const), seq: uint32 }),
+  fc.record({ kind: fc.constant('dial-back' as const), isDisguised: fc.boolean() }),
   fc.record({
     kind: fc.constant('broadcast' as const),
     origin: nodeIds,
@@ -96,6 +113,13 @@ export const frameMessages: fc.Arbitrary<WireMessage[]> = fc.array(
     claims,
     fc.constant<WireMessage>({ kind: 'received' }),
     fc.constant<WireMessage>({ kind: 'sync-done' }),
+    fc.record({
+      kind: fc.constant('opening' as const),
+      purpose: fc.constantFrom(...openingPurposes),
+      target: nodeIds,
+      token: fc.constant(openingToken),
+      isDisguised: fc.boolean(),
+    }),
     fc.record({
       kind: fc.constant('sync-buckets' as const),
       fingerprints: fc.array(uint32, { minLength: 64, maxLength: 64 }),

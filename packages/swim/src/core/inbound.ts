@@ -15,13 +15,15 @@ import type { Newcomers } from './membership/newcomers.js';
 import type { Prober } from './membership/prober.js';
 import type { RefusalCheck } from './membership/refusal-check.js';
 import type { Relays } from './membership/relays.js';
-import { decodeShortProbe, offersShortProbes, shortName, type ShortProbe } from './membership/short-probe.js';
+import { decodeShortProbe, shortName, type ShortProbe } from './membership/short-probe.js';
 import type { VersionedMembers } from './membership/versioned-members.js';
 import type { Rejection, StreamId } from './messages.js';
 import type { SwimContext } from './swim-context.js';
-import { clusterTagOf, decodePacket, encodeMessage, type DecodeLimits } from './transport/codec.js';
+import { clusterTagOf, decodePacket, encodeMessage, type DecodeLimits, type DecodeOutcome } from './transport/codec.js';
+import { hasLongCount } from './transport/disguises.js';
 import type { ConflictCheckPurpose, OpenStreams, StreamPurpose } from './transport/open-streams.js';
 import type { PacketWriter } from './transport/packet-writer.js';
+import { hasCommonVersion } from './transport/terms.js';
 import type { Channel, Claim, Packet, WireMessage } from './transport/wire.js';
 
 /** Limit of received datagrams. Other nodes may be configured to send larger datagrams than this one. */
@@ -81,6 +83,7 @@ export class Inbound {
       switch (message.kind) {
         case 'claim':
         case 'cluster-id':
+        case 'dial-back':
           break;
         case 'ping':
           this.#answerPing(message, sender, from, bytes.length, now);
@@ -89,7 +92,7 @@ export class Inbound {
           this.#parts.relays.begin(message, sender, from, bytes.length, now);
           break;
         case 'ack':
-          if (offersShortProbes(bytes) && this.#parts.prober.isAbout(message.seq, sender.id))
+          if (this.#readsShortProbes(sender, bytes) && this.#parts.prober.isAbout(message.seq, sender.id))
             this.#parts.prober.offeredShortProbes(sender);
           this.#onAck(message, sender, from, now);
           break;
@@ -108,6 +111,10 @@ export class Inbound {
     }
   }
 
+  #readsShortProbes(sender: Identity, ack: Uint8Array): boolean {
+    return hasLongCount(ack) || this.#parts.context.peers.of(sender.id) !== undefined;
+  }
+
   /** All received claims pass through here. There is no other way for a packet to change known members. */
   #hear(claim: Claim, via: ClaimSource, now: Instant): void {
     if (claim.id === this.#id) this.#parts.own.hear(claim, now);
@@ -117,7 +124,7 @@ export class Inbound {
   /** Returns a packet that is meant for this node, or the reason for its rejection, which is reported already. */
   #decode(from: Address, bytes: Uint8Array, channel: Channel, isAnswer: boolean, now: Instant): Packet | Rejection {
     const outcome = this.#parts.context.isActive
-      ? decodePacket(bytes, this.#parts.cluster.header, channel, this.#limits)
+      ? this.#read(from, bytes, channel)
       : { kind: 'rejected' as const, reason: 'not-joined' as const };
     const packet =
       outcome.kind === 'packet'
@@ -125,6 +132,16 @@ export class Inbound {
         : outcome.reason;
     if (typeof packet === 'string') this.#parts.context.reject(packet, from);
     return packet;
+  }
+
+  /** Decodes a packet, and rejects it if its sender has no version in common with this node. */
+  #read(from: Address, bytes: Uint8Array, channel: Channel): DecodeOutcome {
+    const { cluster, context, writer } = this.#parts;
+    const outcome = decodePacket(bytes, cluster.header, channel, this.#limits);
+    writer.askerTerms = outcome.kind === 'packet' ? outcome.packet.terms : undefined;
+    if (outcome.kind !== 'packet' || !outcome.packet.terms || hasCommonVersion(outcome.packet.terms)) return outcome;
+    context.peers.lastStranger = { id: outcome.packet.from.id, address: from, versions: outcome.packet.terms.versions };
+    return { kind: 'rejected', reason: 'other-version' };
   }
 
   #answerPing(
@@ -225,6 +242,7 @@ export class Inbound {
     for (const message of packet.messages)
       if (message.kind === 'claim')
         this.#hear(message, message.id === packet.from.id || askedFor-- > 0 ? 'first-hand' : 'sync', now);
+    this.#parts.context.peers.learn(packet.from, packet.terms);
     if (conversation) this.#goOn(stream, conversation, packet, now);
     else this.#serve(stream, packet, from, now);
     this.#parts.news.isPaused = false;
@@ -242,7 +260,7 @@ export class Inbound {
     bytes: Uint8Array,
     now: Instant,
   ): void {
-    const outcome = decodePacket(bytes, this.#parts.cluster.header, 'stream', this.#limits);
+    const outcome = this.#read(from, bytes, 'stream');
     if (outcome.kind === 'packet') {
       this.#parts.streams.end(stream);
       return this.#parts.inquiry.heard(conversation, outcome.packet, now);
@@ -254,7 +272,7 @@ export class Inbound {
 
   /** A node that has not joined serves no stream. It lets a joining peer tell that from a wrong cluster name. */
   #declineFrame(stream: StreamId, from: Address, bytes: Uint8Array, now: Instant): void {
-    const outcome = decodePacket(bytes, this.#parts.cluster.header, 'stream', this.#limits);
+    const outcome = this.#read(from, bytes, 'stream');
     const reason = outcome.kind === 'packet' ? 'not-joined' : outcome.reason;
     this.#parts.context.reject(reason, from);
     if (outcome.kind === 'packet' && outcome.packet.messages.some(({ kind }) => kind === 'sync-buckets'))
@@ -263,11 +281,14 @@ export class Inbound {
   }
 
   #refuseFrame(stream: StreamId, reason: Rejection, now: Instant): void {
-    // The header alone shows a node of another cluster or version what it has reached, so that its join fails with a
-    // clear reason.
+    const { cluster, context, streams, writer } = this.#parts;
+    // The terms or the header alone show a node of another version or cluster what it has reached, so that its join fails
+    // with a clear reason.
     const isStranger = reason === 'other-cluster' || reason === 'other-cluster-id' || reason === 'other-version';
-    if (isStranger && !this.#parts.streams.get(stream))
-      this.#parts.context.emit({ kind: 'send-stream', stream, bytes: this.#parts.cluster.header });
+    if (isStranger && !streams.get(stream)) {
+      if (reason === 'other-version' && writer.askerTerms) writer.sendEmptyFrame(stream);
+      else context.emit({ kind: 'send-stream', stream, bytes: cluster.header });
+    }
     this.#closeStream(stream);
     this.streamOver(stream, reason, now);
   }
@@ -281,6 +302,8 @@ export class Inbound {
           break;
         case 'ping':
           return this.#servePing(stream, message, packet.from, from, now);
+        case 'opening':
+          return this.#servePing(stream, { seq: message.token, target: message.target }, packet.from, from, now);
         case 'message':
           return this.#parts.userMessages.hearFrame(stream, packet.from, message, from);
         case 'sync-buckets':
@@ -300,7 +323,7 @@ export class Inbound {
 
   #servePing(
     stream: StreamId,
-    ping: Extract<WireMessage, { kind: 'ping' }>,
+    ping: { readonly seq: number; readonly target: NodeId },
     sender: Identity,
     from: Address,
     now: Instant,

@@ -257,7 +257,7 @@ export type Rejection =
   | 'other-cluster-id'
   /** Not msgpack, truncated, with trailing bytes, nested too deeply, or of a type that the protocol does not use. */
   | 'malformed'
-  /** A message of an unknown kind, or one with an invalid field. */
+  /** A message with an invalid field. */
   | 'bad-message'
   /** A message kind that belongs on a stream arrived in a datagram, or the reverse. */
   | 'misplaced'

@@ -2,8 +2,8 @@ import { OptionsError } from '@engram/kernel';
 import { checkOptions } from '@engram/kernel/internal/core';
 
 /**
- * Timing and limits of the protocol. All nodes of a cluster should use the same timing; each node may set its own
- * limits. Defaults are those of the `lan` preset.
+ * Timing and limits of the protocol. Each node may set its own. The node with the shortest times decides how soon a silent
+ * member is declared dead. Defaults are those of the `lan` preset.
  */
 export interface SwimOptions {
   /**
@@ -79,7 +79,7 @@ export interface SwimOptions {
   readonly datagramBytesMax?: number;
   /** Bytes that the driver's encryption adds to each datagram; subtracted from `datagramBytesMax`. @default 0 */
   readonly datagramOverheadBytes?: number;
-  /** The largest frame on a stream. @default 1_048_576 */
+  /** The largest frame that this node takes. Other members send it payloads of up to 4 KiB less. @default 1_048_576 */
   readonly streamBytesMax?: number;
   /** How many members one step of a full sync lists. Limits the computing time of a step. @default 128 */
   readonly syncEntriesMax?: number;
@@ -88,7 +88,7 @@ export interface SwimOptions {
   /** Metadata up to this length is sent with gossip; longer metadata is pulled from its owner. @default 128 */
   readonly metadataInlineBytesMax?: number;
   /**
-   * All nodes of a cluster must use the same value: a node refuses packets that announce larger metadata.
+   * The largest metadata that this node publishes, or fetches from another member.
    * @default 16_384
    */
   readonly metadataBytesMax?: number;
@@ -106,7 +106,7 @@ export interface SwimOptions {
   readonly broadcastsMax?: number;
   /** How many gossiped broadcasts are remembered, so that each is delivered once. @default 4_096 */
   readonly broadcastsRememberedMax?: number;
-  /** The largest message, request, answer or broadcast, sent by stream. @default 262_144 */
+  /** The largest message, request, answer or broadcast that this node sends. @default 262_144 */
   readonly messageBytesMax?: number;
   /** How many probes this node relays for other members at the same time. @default 1_024 */
   readonly relaysMax?: number;
@@ -201,7 +201,7 @@ export function resolveSwimOptions(options: SwimOptions = {}): ResolvedSwimOptio
     deadMs: given.deadMs ?? 72 * 3_600_000,
     datagramBytesMax: given.datagramBytesMax ?? 1_200,
     datagramOverheadBytes: given.datagramOverheadBytes ?? 0,
-    streamBytesMax: given.streamBytesMax ?? 1_048_576,
+    streamBytesMax: given.streamBytesMax ?? defaultStreamBytesMax,
     syncEntriesMax: given.syncEntriesMax ?? 128,
     membersMax: given.membersMax ?? 10_000,
     metadataInlineBytesMax: given.metadataInlineBytesMax ?? 128,
@@ -253,7 +253,7 @@ function checkRelations(o: ResolvedSwimOptions): void {
   if (o.metadataInlineBytesMax > o.metadataBytesMax)
     throw new OptionsError('metadataInlineBytesMax', 'must not exceed metadataBytesMax');
   const frameLeast =
-    4_096 +
+    frameReservedBytes +
     Math.max(
       o.metadataBytesMax,
       o.messageBytesMax,
@@ -276,3 +276,7 @@ function checkRelations(o: ResolvedSwimOptions): void {
  * two ids, an address or a topic, numbers.
  */
 export const datagramReservedBytes = 550;
+
+export const defaultStreamBytesMax = 1_048_576;
+/** Bytes of a frame for everything but its payload. */
+export const frameReservedBytes = 4_096;

@@ -4,6 +4,7 @@ import type { Address } from './membership/member.js';
 import type { RefusalCode, Rejection, RequestId, SwimEffect } from './messages.js';
 import type { ResolvedSwimOptions } from './options.js';
 import { newStats, type SwimCounters } from './stats.js';
+import { PeerTerms } from './transport/terms.js';
 
 /** `idle` before the first join. `superseded` is final. */
 export type Phase = 'idle' | 'joined' | 'leaving' | 'left' | 'superseded';
@@ -13,11 +14,13 @@ export class SwimContext {
   readonly options: ResolvedSwimOptions;
   readonly random: Random;
   readonly health: LocalHealth;
+  readonly peers: PeerTerms;
   readonly stats: SwimCounters = newStats();
   phase: Phase = 'idle';
   #effects: SwimEffect[] = [];
 
-  constructor(options: ResolvedSwimOptions, random: Random) {
+  constructor(options: ResolvedSwimOptions, random: Random, peers: PeerTerms = new PeerTerms(() => undefined)) {
+    this.peers = peers;
     this.options = options;
     this.random = random;
     this.health = new LocalHealth(options.healthScoreMax);
@@ -51,7 +54,7 @@ export class SwimContext {
     this.emit({ kind: 'request-refused', request, code, message });
   }
 
-  /** Counts and reports a packet that was dropped as a whole. */
+  /** Counts and reports a packet that was dropped as a whole, or a member that found no room. */
   reject(reason: Rejection, from: Address): void {
     this.count(reason);
     this.emit({ kind: 'rejected', reason, from });

@@ -31,6 +31,7 @@ import { OpenStreams } from './transport/open-streams.js';
 import { resolveSwimOptions, type ResolvedSwimOptions, type SwimOptions } from './options.js';
 import { LocalMember } from './membership/local-member.js';
 import { PacketWriter } from './transport/packet-writer.js';
+import { PeerTerms } from './transport/terms.js';
 import { Prober } from './membership/prober.js';
 import { RefusalCheck } from './membership/refusal-check.js';
 import { Relays } from './membership/relays.js';
@@ -103,7 +104,7 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
     const resolved = resolveSwimOptions(options);
     checkSelf(self);
     checkMetadata(self.metadata ?? new Uint8Array(0), resolved);
-    const context = new SwimContext(resolved, random);
+    const context = new SwimContext(resolved, random, new PeerTerms((id) => this.member(id)));
     const identity: Identity = { id: self.id, generation: self.generation, incarnation: 0 };
     this.#context = context;
     this.#id = self.id;
@@ -199,6 +200,10 @@ export class SwimCore implements Core<SwimEvent, SwimEffect> {
   }
   get options(): ResolvedSwimOptions {
     return this.#context.options;
+  }
+  /** The versions and limits that members have told. @internal */
+  get peers(): PeerTerms {
+    return this.#context.peers;
   }
   /** When this node last began to take part. @internal */
   get joinedAt(): Instant {

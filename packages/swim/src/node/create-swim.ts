@@ -84,7 +84,7 @@ export interface CreateSwimOptions<M = Uint8Array> {
    * @default []
    */
   readonly peers?: SeedSource | string;
-  /** A set of protocol options. Must be the same on all nodes. @default 'lan' */
+  /** A set of protocol options. If the nodes differ, the fastest preset decides when a silent member is dead. @default 'lan' */
   readonly preset?: SwimPreset;
   /** Protocol options that differ from the preset. */
   readonly protocol?: SwimOptions;

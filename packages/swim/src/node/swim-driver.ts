@@ -45,6 +45,7 @@ import { CallDriver } from './requests/call-driver.js';
 import type { GenerationFile } from './membership/generation-file.js';
 import { EventLoopStalls, type StallOptions } from './membership/event-loop-stalls.js';
 import { Histogram } from './histogram.js';
+import { LimitWarnings } from './limit-warnings.js';
 import type { KnownPeersFile } from './membership/known-peers-file.js';
 import { MemberViews, type MetadataCodec, type SwimMember, type SwimMembers } from './membership/member-view.js';
 import { MetadataCalls } from './membership/metadata-calls.js';
@@ -118,6 +119,7 @@ export class SwimDriver<M> extends Emitter<SwimEvents<M>> implements SwimNode<M>
   readonly #older: OlderMembers;
   readonly #outgoing: OutgoingMessages;
   readonly #broadcasts: BroadcastDriver;
+  readonly #limitWarnings: LimitWarnings;
   readonly #stallWarnings = new StallWarnings();
   readonly #roundTrips = new RoundTrips();
   readonly #stalls: EventLoopStalls;
@@ -173,6 +175,9 @@ export class SwimDriver<M> extends Emitter<SwimEvents<M>> implements SwimNode<M>
       onStalled: (ms) => this.#dispatch({ kind: 'loop-stalled', ms }),
       onDrained: () => this.#dispatch({ kind: 'inbound-drained' }),
     });
+    this.#limitWarnings = new LimitWarnings(name, this.#core.options.metadataBytesMax, (message) => {
+      if (!this.#isSimulated) emitWarning(message, { code: 'ENGRAM_UNEQUAL_LIMITS' });
+    });
     this.#older = new OlderMembers({
       cluster,
       core: this.#core,
@@ -185,7 +190,9 @@ export class SwimDriver<M> extends Emitter<SwimEvents<M>> implements SwimNode<M>
       random: random.fork(`calls ${generation}`),
       // A cluster node chooses its voters among the reachable members, and has routes of its own to them.
       watchesRoutes: !parts.isClusterNode,
+      peers: this.#core.peers,
       sockets: this.#sockets,
+      onStranger: (member, versions) => this.#older.refuse(member, versions),
       onProbeWanted: (id) => this.#dispatch({ kind: 'doubt', id }),
       onRestartSeen: (id) => this.#dispatch({ kind: 'restart-seen', id }),
       onRouteChanged: (id, hasRoute) => this.#report(this.#members.routeChanged(id, hasRoute)),
@@ -240,6 +247,7 @@ export class SwimDriver<M> extends Emitter<SwimEvents<M>> implements SwimNode<M>
       limits: parts.broadcastLimits,
       request: (eventOf) => this.#request(eventOf, undefined),
       onBroadcast: (event) => this.#listeners.tell('broadcast', event),
+      onWithheld: (effect) => this.#limitWarnings.withheld(effect),
       onMissed: (from) => this.#listeners.tell('broadcasts-missed', { from }),
       onError: (error) => this.#fail(error),
     });
@@ -524,6 +532,7 @@ export class SwimDriver<M> extends Emitter<SwimEvents<M>> implements SwimNode<M>
         if (this.#core.isUnprobed) this.#addressWatch?.look();
         return this.#countProbe(effect.member, effect.outcome, effect.rttMs);
       case 'rejected':
+        if (effect.reason === 'members-full') this.#limitWarnings.membersFull(effect.from);
         return this.#rejections.add(effect.reason, effect.from);
       case 'join-finished':
         return this.#settle(effect.request)?.resolve(effect as never);
@@ -597,6 +606,7 @@ export class SwimDriver<M> extends Emitter<SwimEvents<M>> implements SwimNode<M>
     if (kind === 'member-joined' || kind === 'member-restarted') this.#parts.hosts.started(member.address);
     this.#roundTrips.memberChanged(change);
     this.#older.memberChanged(change);
+    this.#limitWarnings.memberChanged(change);
     // The calls of a node that is leaving end once it has left.
     if (member.id !== this.name) this.#calls.memberChanged(member);
     this.#broadcasts.memberChanged(change);

@@ -91,7 +91,7 @@ export interface SwimEvents<M = Uint8Array> extends Record<MemberChangeType, Mem
   /** How slow this node itself is: from 0 (healthy) to 8. Its timeouts grow with the score. */
   health: { readonly score: number };
   broadcast: BroadcastEvent;
-  /** This node was so far behind that broadcasts of `from` are lost to it. Clear what they would have invalidated. */
+  /** Broadcasts of `from` are lost to this node, for example because it was too far behind. Clear what they would have invalidated. */
   'broadcasts-missed': { readonly from: NodeId };
   message: MessageEvent;
   /** Input was dropped. At most one event per second for each reason. */

@@ -126,7 +126,7 @@ export interface SwimNode<M = Uint8Array> extends SwimRequests<M>, Listenable, A
    * `{from, topic, bytes}`. A member that is more than a minute behind gets `broadcasts-missed` instead.
    *
    * Resolves when the message is queued, so a later request may overtake it. Waits while most members are far behind. Rejects with
-   * `payload_too_large` beyond `messageBytesMax`, and with `overloaded` after a minute or if 4096 wait already.
+   * `payload_too_large` beyond `messageBytesMax` or a member's limit, and with `overloaded` after a minute or if 4096 wait already.
    */
   broadcast(topic: string, bytes: Payload, options?: Waiting): Promise<void>;
 

@@ -94,12 +94,17 @@ function datagramsOf(env: SimEnv, { onDatagram }: TransportOptions): Datagrams {
   };
 }
 
+/** What does not fit into the buffer of a connection is written in pieces of this size. */
+const pieceBytes = 16_384;
+
 /** Whole frames over simulated connections, each preceded by its length, as `TcpTransport` sends them without keys. */
 class SimulatedStreams implements Streams {
   readonly #streams: SimStreams;
   readonly #options: TransportOptions;
   readonly #open = new Map<StreamId, SimStream>();
   readonly #connecting = new Set<StreamId>();
+  /** What waits for room in the buffer of a connection. */
+  readonly #unsent = new Map<StreamId, { readonly stream: SimStream; readonly frames: Uint8Array[] }>();
   readonly #counters = { streamsIn: 0, streamsOut: 0, bytesIn: 0, bytesOut: 0 };
   #nextInbound: StreamId = -1;
 
@@ -127,15 +132,25 @@ class SimulatedStreams implements Streams {
 
   send(id: StreamId, frame: Uint8Array): void {
     const bytes = framed([frame]);
-    if (this.#open.get(id)?.write(bytes) === true) this.#counters.bytesOut += bytes.length;
+    const stream = this.#open.get(id);
+    if (!stream) return;
+    this.#counters.bytesOut += bytes.length;
+    const unsent = this.#unsent.get(id);
+    if (unsent) unsent.frames.push(bytes);
+    else if (!stream.write(bytes)) {
+      this.#unsent.set(id, { stream, frames: [bytes] });
+      this.#flush(id);
+    }
   }
 
   /** Like `TcpTransport`, it gives up a connection that is not established, whose frame would else arrive minutes later. */
   end(id: StreamId): void {
     const stream = this.#open.get(id);
     this.#open.delete(id);
-    if (this.#connecting.delete(id)) stream?.reset();
-    else stream?.end();
+    if (this.#connecting.delete(id)) {
+      this.#unsent.delete(id);
+      stream?.reset();
+    } else if (!this.#unsent.has(id)) stream?.end();
   }
 
   counters() {
@@ -145,6 +160,19 @@ class SimulatedStreams implements Streams {
   async close(): Promise<void> {
     for (const stream of this.#open.values()) stream.reset();
     this.#open.clear();
+  }
+
+  #flush(id: StreamId): void {
+    const unsent = this.#unsent.get(id);
+    if (!unsent) return;
+    const { stream, frames } = unsent;
+    for (let bytes = frames[0]; bytes; bytes = frames[0]) {
+      if (!stream.write(bytes.subarray(0, pieceBytes))) return;
+      if (bytes.length > pieceBytes) frames[0] = bytes.subarray(pieceBytes);
+      else frames.shift();
+    }
+    this.#unsent.delete(id);
+    if (!this.#open.has(id)) stream.end();
   }
 
   #handlers(id: StreamId, from: Address): StreamHandlers {
@@ -161,13 +189,16 @@ class SimulatedStreams implements Streams {
           this.#options.onFrame(id, from, new Uint8Array(frame));
         }
       },
+      onDrain: () => this.#flush(id),
       onEnd: () => this.#over(id, 'ended by the other side'),
       onClosed: (why) => this.#over(id, why),
     };
   }
 
   #over(id: StreamId, reason: string): void {
-    if (!this.#open.has(id)) return;
+    const unsent = this.#unsent.get(id);
+    this.#unsent.delete(id);
+    if (!this.#open.has(id)) return unsent?.stream.end();
     this.end(id);
     this.#options.onClosed(id, reason);
   }

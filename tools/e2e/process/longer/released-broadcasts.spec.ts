@@ -1,4 +1,4 @@
-/** Members of the built releases among those of today. Those of 0.9.0 roll to today's code, and those of 0.7.0 are refused. */
+/** Members of the built releases among those of today. Those of 0.9.0 roll to today's code and back, and those of 0.7.0 are refused. */
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
@@ -171,17 +171,19 @@ describe('members of 0.9.0', () => {
   test.each([
     ['3 on real sockets', 3, realMachines],
     ['40 in a simulation, which need a tree', 40, simulatedMachines],
-  ])('roll to today under requests and broadcasts, and lose nothing: %s', async (_, count, machinesOf) => {
+  ])('roll to today and back under requests and broadcasts, and lose nothing: %s', async (_, count, machinesOf) => {
     const old = await released(lastRelease);
     const cluster = new BusyCluster(machinesOf());
     const names = Array.from({ length: count }, (_, index) => `n${index}`);
     for (const name of names) await cluster.start(old, name);
     await cluster.run(100);
-    for (const name of names) {
-      await cluster.stop(name);
-      await cluster.start(today, name);
-      await cluster.run(25);
-    }
+    // The way back has the same pairs of releases, so ten members of a large cluster stand for all.
+    for (const program of [today, old])
+      for (const name of program === today ? names : names.slice(0, 10)) {
+        await cluster.stop(name);
+        await cluster.start(program, name);
+        await cluster.run(25);
+      }
     await cluster.settle();
 
     expect(cluster.troubles).toEqual([]);

@@ -14,15 +14,17 @@ import { earliest } from '@engram/kernel/internal/timing';
 import { Deadlines } from '../deadlines.js';
 import type { Member } from '../membership/member.js';
 import type { SwimCore } from '../swim.js';
+import { payloadBytesMax } from '../transport/terms.js';
 import { BroadcastLog, clockMs } from './broadcast-log.js';
 import { BroadcastStore, type Delivery } from './broadcast-store.js';
 import { GossipCursors } from './gossip-cursors.js';
 import { Handover } from './handover.js';
 import type { Link, Peer } from './link.js';
 import { Links } from './links.js';
+import { exceeds, withOmissions } from './omissions.js';
 import { Repairs } from './repairs.js';
 import { ringSize } from './ring.js';
-import { askLater, type Broadcast, type Segment, type Status, type UpdateResponse } from './update.js';
+import { askLater, type Broadcast, type Limit, type Segment, type Status, type UpdateResponse } from './update.js';
 
 export type BroadcastCoreEvent =
   | ({ readonly kind: 'broadcast' } & Broadcast)
@@ -37,6 +39,8 @@ export type BroadcastCoreEvent =
 
 export type BroadcastEffect =
   | { readonly kind: 'send-update'; readonly id: number; readonly to: NodeId; readonly segments: readonly Segment[] }
+  /** A member does not get a broadcast because of its size. */
+  | ({ readonly kind: 'withheld'; readonly origin: NodeId; readonly to: NodeId; readonly bytes: number } & Limit)
   /** `ends` is the response to the update. */
   | { readonly kind: 'deliver'; readonly deliveries: readonly Delivery[]; readonly ends: readonly number[] }
   /** `number` is the same at every member that copies this broadcast. */
@@ -62,8 +66,6 @@ export const broadcastLimits: BroadcastLimits = {
 /** A newcomer gets this much of what was sent before its join, so that it can repair members that were away. */
 const newcomerBytesMax = 2 ** 16;
 const callBytesMax = 262_144;
-/** Room in a frame for the headers of the request. */
-const headersBytes = 2_048;
 /** The pause between two rounds, for each link. A higher rate makes updates larger instead of more frequent. */
 const roundMsPerLink = 0.25;
 /** The news of a join reaches all members within this many intervals of gossip. */
@@ -73,7 +75,7 @@ interface Call {
   readonly link: Link;
   readonly at: Instant;
   readonly logs: readonly BroadcastLog[];
-  readonly isBackfill?: boolean;
+  readonly isBackfill: boolean;
 }
 
 type Membership = Pick<SwimCore, 'phase' | 'options' | 'self' | 'stats' | 'joinedAt' | 'isJoining' | 'stateAgeMs'>;
@@ -125,6 +127,13 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
   get queued(): number {
     const { first, end } = this.#store.own;
     return end - Math.max(first, Math.min(end, ...this.#links.branches.map((link) => this.#ownCursor(link))));
+  }
+
+  /** The members that get this node's broadcasts from the node itself. */
+  receivers(): NodeId[] {
+    // The links are chosen only once there is a broadcast. Until then, no change of them owes anything.
+    if (this.#store.isUnused) this.#links.refresh();
+    return this.#links.branches.map(({ peer }) => peer.name);
   }
 
   /** A link that is known to get broadcasts only by gossip. */
@@ -366,26 +375,35 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
 
   #send(link: Link, now: Instant): void {
     if (link.busySince !== undefined || !this.#links.has(link)) return;
-    const bytesMax = Math.min(callBytesMax, this.#membership.options.streamBytesMax - headersBytes);
+    // A member of version 2 tells no limit, and may have the same low one as this node.
+    const bytesMax = Math.min(
+      callBytesMax,
+      payloadBytesMax(this.#membership.options),
+      link.limit?.bytesMax ?? Infinity,
+    );
     const backfill = this.#handover?.nextBackfill(link, bytesMax, now);
-    if (backfill) return this.#sendBackfill(link, backfill, now);
+    if (backfill) return this.#sendUpdate(link, backfill, true, now);
     if (link.debts.size === 0) return;
     if (link.retryAt > now) return this.#retries.set(link, link.retryAt);
     if (link.peer.gossip) return this.#retries.setIfEarlier(link, now);
-    const id = this.#nextId++;
-    link.busySince = now;
     this.#store.own.version = this.#membership.self();
     const pastBytesMax = newcomerBytesMax / Math.max(1, this.#store.filled.size);
-    const segments = link.nextUpdate(bytesMax, pastBytesMax, clockMs(now));
-    this.#calls.set(id, { link, at: now, logs: [...segments.keys()] });
-    this.#effects.push({ kind: 'send-update', id, to: link.peer.name, segments: [...segments.values()] });
+    this.#sendUpdate(link, link.nextUpdate(bytesMax, pastBytesMax, clockMs(now)), false, now);
   }
 
-  #sendBackfill(link: Link, segments: ReadonlyMap<BroadcastLog, Segment>, now: Instant): void {
+  #sendUpdate(link: Link, whole: ReadonlyMap<BroadcastLog, Segment>, isBackfill: boolean, now: Instant): void {
     const id = this.#nextId++;
+    const to = link.peer.name;
+    const segments: Segment[] = [];
+    for (const [log, segment] of whole) {
+      const large = link.limit && segment.entries.find((entry) => exceeds(link, entry));
+      if (large)
+        this.#effects.push({ kind: 'withheld', origin: log.origin, to, bytes: large.bytes.length, ...link.limit! });
+      segments.push(withOmissions(link, log, segment));
+    }
     link.busySince = now;
-    this.#calls.set(id, { link, at: now, logs: [...segments.keys()], isBackfill: true });
-    this.#effects.push({ kind: 'send-update', id, to: link.peer.name, segments: [...segments.values()] });
+    this.#calls.set(id, { link, at: now, logs: [...whole.keys()], isBackfill });
+    this.#effects.push({ kind: 'send-update', id, to, segments });
   }
 
   #takeCall(id: number): Call {
@@ -397,9 +415,16 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
 
   #finishUpdate(
     { link, at, logs, isBackfill }: Call,
-    { result, status, isRefused }: UpdateResponse,
+    { result, status, isRefused, hasTerms = false, limit }: UpdateResponse,
     now: Instant,
   ): void {
+    if (limit && limit.bytesMax < (link.limit?.bytesMax ?? Infinity)) {
+      link.limit = limit;
+      link.peer.hasTerms = hasTerms;
+      link.busySince = undefined;
+      this.#ready.add(link);
+      return;
+    }
     if (result === 'gossip') {
       const spreadMs = joinGossips * this.#membership.options.gossipMs;
       link.peer.gossip = new GossipCursors(clockMs(link.peer.knownSince) - spreadMs);
@@ -414,6 +439,7 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
       if (isBackfill) for (const log of logs) this.#ask(link, log);
       return this.#finish(link, false, now, isRefused);
     }
+    link.peer.hasTerms = hasTerms;
     this.#learn(link.peer, status, at);
     for (const [index, log] of logs.entries()) {
       if (isBackfill) this.#handover?.backfilled(link, log, result[index]!);
@@ -465,7 +491,7 @@ export class BroadcastCore implements Core<BroadcastCoreEvent, BroadcastEffect> 
       let next = cursors.next(log);
       for (; next < log.end; next++) {
         const entry = log.get(next)!;
-        if (entry.isCopied || entry.bytes.length > options.broadcastBytesMax) continue;
+        if (entry.isCopied || entry.isOmitted || entry.bytes.length > options.broadcastBytesMax) continue;
         if (copied.size >= room) break;
         copied.add(entry);
         entry.isCopied = true;

@@ -5,6 +5,7 @@ import { encodedBytesMax, type Broadcast, type OriginVersion } from './update.js
 /** Entries share slabs, because a buffer for each would take several times the memory of a small payload. */
 export class LogEntry implements Broadcast {
   readonly topic: string;
+  readonly isOmitted: boolean | undefined;
   /** When it was sent, by `clockMs`. An estimate that may be too late, but is never too early. */
   readonly sentMs: number;
   /** The memory of all earlier entries of its log. */
@@ -18,9 +19,10 @@ export class LogEntry implements Broadcast {
   readonly #end: number;
 
   /** Copies the payload into the slab. */
-  constructor({ topic, bytes }: Broadcast, sentMs: number, offset: number, slab: Uint8Array, start: number) {
+  constructor({ topic, bytes, isOmitted }: Broadcast, sentMs: number, offset: number, slab: Uint8Array, start: number) {
     slab.set(bytes, start);
     this.topic = topic;
+    this.isOmitted = isOmitted;
     this.sentMs = sentMs;
     this.offset = offset;
     this.encodedBytes = encodedBytesMax({ topic, bytes });

@@ -98,7 +98,8 @@ export class BroadcastStore {
       for (const entry of entries.slice(log.end - first)) {
         const broadcast = log.append(entry, receivedMs - ageFactor * entry.ageMs);
         if (broadcast.sentMs < joinedMs) continue;
-        if (this.#order.admit(log, broadcast.sentMs)) deliveries.push({ from, broadcast });
+        if (this.#order.admit(log, broadcast.sentMs))
+          deliveries.push({ from, broadcast: entry.isOmitted ? undefined : broadcast });
         else if (deliveries.length === 0) deliveries.push({ from, broadcast: undefined });
       }
     });

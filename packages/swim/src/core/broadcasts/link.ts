@@ -2,7 +2,7 @@ import { instant, msBetween, plusMs, type Instant, type NodeId } from '@engram/k
 import { backoffMs } from '@engram/kernel/internal/timing';
 import type { BroadcastLog, LogEntry } from './broadcast-log.js';
 import type { GossipCursors } from './gossip-cursors.js';
-import { segmentBytesMax, type Segment, type SegmentEntry } from './update.js';
+import { segmentBytesMax, type Limit, type Segment, type SegmentEntry } from './update.js';
 
 /** What this node knows about the broadcasts that one process needs. */
 export interface Progress {
@@ -24,6 +24,8 @@ export interface Peer extends Progress {
   /** These two are as in its latest `Status`. */
   isPartial: boolean;
   isLeaving: boolean;
+  /** As in its latest `UpdateResponse`. */
+  hasTerms: boolean;
 }
 
 /** What a peer has yet to confirm of one log. */
@@ -48,6 +50,8 @@ export class Link {
   arcEnd: number | undefined;
   /** When the call in progress began. */
   busySince: Instant | undefined;
+  /** The limit that the latest update has exceeded. It holds for the next one only, because the route may change. */
+  limit: Limit | undefined;
   #failures = 0;
   #refusals = 0;
   #retryAt = instant(0);
@@ -94,6 +98,7 @@ export class Link {
 
   succeeded(): void {
     this.busySince = undefined;
+    this.limit = undefined;
     this.#failures = 0;
     this.#refusals = 0;
   }
@@ -155,7 +160,12 @@ export class Link {
 }
 
 export function segmentEntriesOf(entries: readonly LogEntry[], nowMs: number): SegmentEntry[] {
-  return entries.map(({ topic, bytes, sentMs }) => ({ topic, bytes, ageMs: ageMs(sentMs, nowMs) }));
+  return entries.map(({ topic, bytes, isOmitted, sentMs }) => ({
+    topic,
+    bytes,
+    isOmitted,
+    ageMs: ageMs(sentMs, nowMs),
+  }));
 }
 
 export function ageMs(sentMs: number, nowMs: number): number {

@@ -109,6 +109,7 @@ export class Links {
       confirmed: new WeakMap(),
       isPartial: false,
       isLeaving: false,
+      hasTerms: false,
     };
   }
 }

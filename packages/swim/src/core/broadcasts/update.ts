@@ -8,12 +8,13 @@
  *       | --- update(b: 1, 2) ------------> |
  *
  * The first item of both is the format. A member responds to an update that it cannot read with the single item `failed`.
+ * Both are flat arrays, so a further field is a nested array, which the decoder skips wherever it is.
  */
 import type { NodeId } from '@engram/kernel';
-import { isNodeId, isPlainArray } from '@engram/kernel/internal/core';
+import { isNodeId } from '@engram/kernel/internal/core';
 import { Packr } from '@engram/kernel/internal/packr';
 import { isBytes } from '@engram/kernel/internal/realms';
-import { isTopic } from '../transport/codec.js';
+import { isTopic, unpackArray } from '../transport/codec.js';
 import type { Identity } from '../membership/member.js';
 
 export const updateTopic = '\0engram.broadcasts';
@@ -21,6 +22,8 @@ export const updateTopic = '\0engram.broadcasts';
 export interface Broadcast {
   readonly topic: string;
   readonly bytes: Uint8Array;
+  /** The payload was left out for a member that does not take its size. Only version 3 and later read such an entry. */
+  readonly isOmitted?: boolean | undefined;
 }
 
 export interface SegmentEntry extends Broadcast {
@@ -63,11 +66,20 @@ export interface Status {
   readonly isLeaving: boolean;
 }
 
+export interface Limit {
+  readonly limitedBy: NodeId;
+  readonly bytesMax: number;
+}
+
 export interface UpdateResponse {
   readonly result: UpdateResult;
   readonly status?: Status | undefined;
   /** The call has failed because no process listens at the member's address. */
   readonly isRefused?: boolean;
+  /** The member has told its terms, so it reads omitted entries. */
+  readonly hasTerms?: boolean;
+  /** The update was not sent, because the member or its relay does not take its size. */
+  readonly limit?: Limit | undefined;
 }
 
 /**
@@ -84,6 +96,9 @@ export function askLater(end: number): number {
   return -1 - end;
 }
 
+/** How much larger than the largest payload an update may be. It is within `frameReservedBytes`. */
+export const updateOverheadBytes = 2_048;
+
 /** An upper bound of what a segment without entries adds to an update. */
 export const segmentBytesMax = 136;
 
@@ -95,6 +110,7 @@ export function encodedBytesMax({ topic, bytes }: Broadcast): number {
 const packr = new Packr({ useRecords: false });
 const format = 3;
 const absent = -1;
+const nothing = new Uint8Array(0);
 const segmentFields = 9;
 const entryFields = 3;
 const segmentKinds = { plain: 0, skipped: 1, backfill: 2 } as const;
@@ -105,7 +121,7 @@ export function encodeUpdate(segments: readonly Segment[]): Uint8Array {
     const { origin, session, version, first, droppedAgeMs, arc, entries } = segment;
     items.push(origin, session, first, droppedAgeMs ?? absent, arc ?? absent, entries.length);
     items.push(version?.generation ?? absent, version?.incarnation ?? 0, kindOf(segment));
-    for (const { ageMs, topic, bytes } of entries) items.push(ageMs, topic, bytes);
+    for (const { ageMs, topic, bytes, isOmitted } of entries) items.push(ageMs, topic, isOmitted ? absent : bytes);
   }
   return packr.pack(items);
 }
@@ -123,10 +139,16 @@ export function decodeUpdate(encoded: Uint8Array): Segment[] | undefined {
   for (let at = 1; at < items.length;) {
     const segment = readSegment(items, at);
     if (!segment) return undefined;
-    segments.push(segment);
+    const isKnown = (items[at + segmentFields - 1] as number) <= segmentKinds.backfill;
+    segments.push(isKnown ? segment : questionAbout(segment));
     at += segmentFields + entryFields * segment.entries.length;
   }
   return segments;
+}
+
+/** Takes the place of a segment of an unknown kind, because the response has an end for each segment. */
+function questionAbout({ origin, session }: Segment): Segment {
+  return { origin, session, first: 0, droppedAgeMs: undefined, arc: undefined, entries: [] };
 }
 
 export function encodeResponse(ends: readonly number[], status: Status): Uint8Array {
@@ -155,8 +177,7 @@ export function decodeResponse(encoded: Uint8Array): UpdateResponse {
 function readSegment(items: readonly unknown[], start: number): Segment | undefined {
   const fields = items.slice(start, start + segmentFields);
   const [origin, session, first, dropped, arc, count, generation, incarnation, kind] = fields;
-  if (!isWholeOrAbsent(generation) || !isWhole(incarnation) || !isWhole(kind) || kind > segmentKinds.backfill)
-    return undefined;
+  if (!isWholeOrAbsent(generation) || !isWhole(incarnation) || !isWhole(kind)) return undefined;
   if (!isNodeId(origin) || !isWhole(session) || !isWhole(first) || !isWhole(count)) return undefined;
   if (!isWholeOrAbsent(dropped) || !isWholeOrAbsent(arc) || !isWhole(first + count)) return undefined;
   const entries: SegmentEntry[] = [];
@@ -164,8 +185,10 @@ function readSegment(items: readonly unknown[], start: number): Segment | undefi
     const ageMs = items[at];
     const topic = items[at + 1];
     const bytes = items[at + 2];
-    if (!isWhole(ageMs) || !isTopic(topic) || !isBytes(bytes)) return undefined;
-    entries.push({ ageMs, topic, bytes });
+    if (!isWhole(ageMs) || !isTopic(topic)) return undefined;
+    if (isBytes(bytes)) entries.push({ ageMs, topic, bytes });
+    else if (bytes === absent) entries.push({ ageMs, topic, bytes: nothing, isOmitted: true });
+    else return undefined;
   }
   return {
     origin,
@@ -180,13 +203,10 @@ function readSegment(items: readonly unknown[], start: number): Segment | undefi
   };
 }
 
-/** The items of an untrusted array. None if the bytes are anything else. */
+/** The items of an untrusted array, without further fields. None if the bytes are anything else. */
 function unpack(encoded: Uint8Array): readonly unknown[] {
-  try {
-    return isPlainArray(encoded, 0, 1) ? (packr.unpack(encoded) as unknown[]) : [];
-  } catch {
-    return [];
-  }
+  const items = unpackArray(encoded) ?? [];
+  return items.some(Array.isArray) ? items.filter((item) => !Array.isArray(item)) : items;
 }
 
 function isWhole(value: unknown): value is number {

@@ -7,6 +7,7 @@ import { tooLarge } from '../membership/metadata.js';
 import type { GossipQueue } from '../membership/gossip-queue.js';
 import type { OpenStreams } from '../transport/open-streams.js';
 import type { PacketWriter } from '../transport/packet-writer.js';
+import { payloadBytesMax } from '../transport/terms.js';
 import { RecentIds } from './recent-ids.js';
 import type { VersionedMembers } from '../membership/versioned-members.js';
 import type { SwimContext } from '../swim-context.js';
@@ -109,6 +110,13 @@ export class UserMessages {
     if (bytes.length > bytesMax)
       return context.refuse(request, 'payload_too_large', tooLarge('a message', bytes.length, bytesMax));
     if (reliable) {
+      const terms = context.peers.of(to);
+      if (terms && bytes.length > payloadBytesMax(terms))
+        return context.refuse(
+          request,
+          'payload_too_large',
+          tooLarge('a message', bytes.length, payloadBytesMax(terms), to),
+        );
       if (!this.#streams.open({ purpose: 'message', to: record.member.address, request }, [message], now))
         context.refuse(request, 'overloaded', 'too many streams are open');
       return;

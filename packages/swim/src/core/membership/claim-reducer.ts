@@ -88,7 +88,7 @@ export class ClaimReducer {
   welcome(claim: Claim, now: Instant): void {
     const { context, roster } = this.#parts;
     if (roster.get(claim.id)) return;
-    if (!this.#makeRoom()) return context.count('members-full');
+    if (!this.#makeRoom()) return context.reject('members-full', claim.address);
     this.#admit(claim, undefined, now);
     roster.table.prove(claim.id);
   }
@@ -191,7 +191,7 @@ export class ClaimReducer {
     const isOver = claim.state === 'dead' || claim.state === 'left';
     if (claim.ageS * 1_000 >= this.#retentionMs(claim.state)) return;
     if (via !== 'first-hand' && !newcomers.mayEnter(now)) return isOver ? undefined : newcomers.ask(claim, now);
-    if (!this.#makeRoom()) return this.#parts.context.count('members-full');
+    if (!this.#makeRoom()) return this.#parts.context.reject('members-full', claim.address);
     switch (claim.state) {
       case 'alive':
         return this.#admit(claim, undefined, now);
@@ -365,9 +365,10 @@ export class ClaimReducer {
     if (claim.ageS * 1_000 < context.options.syncMs) news.enqueue(id, now);
   }
 
-  /** Stops all probes, suspicions and metadata pulls of a member. */
+  /** Stops all probes, suspicions and metadata pulls of a member, and forgets its terms. */
   #stopTracking(id: NodeId): void {
-    const { prober, pulls, suspicions } = this.#parts;
+    const { context, prober, pulls, suspicions } = this.#parts;
+    context.peers.forget(id);
     suspicions.end(id);
     this.#accused.delete(id);
     pulls.delete(id);

@@ -20,6 +20,7 @@ type ClusterMatch = 'ours' | 'introduced' | 'unasked' | 'other' | 'false';
 /** Messages that are handled even if the sender's cluster is not accepted yet: probes and requests. */
 const answerable: ReadonlySet<WireMessage['kind']> = new Set([
   'ping',
+  'opening',
   'ack',
   'sync-buckets',
   'sync-wants',
@@ -100,7 +101,7 @@ export class ClusterIdentity {
         this.#passOn(now);
         return packet;
       case 'unasked':
-        return { from: packet.from, messages: packet.messages.filter(({ kind }) => answerable.has(kind)) };
+        return { ...packet, messages: packet.messages.filter(({ kind }) => answerable.has(kind)) };
       case 'other':
         return 'other-cluster-id';
       case 'false':

@@ -10,6 +10,8 @@ import type { OpenStreams, SyncPurpose } from '../transport/open-streams.js';
 import type { LocalMember } from './local-member.js';
 import type { PacketWriter } from '../transport/packet-writer.js';
 import type { VersionedMembers } from './versioned-members.js';
+import { datagramReservedBytes } from '../options.js';
+import { payloadBytesMax } from '../transport/terms.js';
 import type { SwimContext } from '../swim-context.js';
 import { digestPage, exchangeFor } from './sync-plan.js';
 import type { Claim, DigestEntry, Packet, WireMessage } from '../transport/wire.js';
@@ -100,12 +102,7 @@ export class FullSync {
 
   serveBuckets(stream: StreamId, asking: Packet, fingerprints: readonly number[], now: Instant): void {
     const { context, roster, writer } = this.#parts;
-    const page = digestPage(
-      roster.table,
-      fingerprints,
-      context.random.below(bucketCount),
-      context.options.syncEntriesMax,
-    );
+    const page = digestPage(roster.table, fingerprints, context.random.below(bucketCount), this.#entriesMax);
     writer.sendFrame(stream, [
       this.#ownClaim(now),
       ...this.#namesake(asking, now),
@@ -221,10 +218,10 @@ export class FullSync {
 
   /** Full claims for the peer. A suspect gets an `alive` claim as well, because a suspicion carries no metadata. */
   #entriesFor(ids: readonly NodeId[], now: Instant): Uint8Array[] {
-    const { context, roster } = this.#parts;
+    const { roster } = this.#parts;
     const claims: Uint8Array[] = [];
     // Twice the size of a step, because a bucket is always listed as a whole.
-    for (const id of ids.slice(0, 2 * context.options.syncEntriesMax)) {
+    for (const id of ids.slice(0, 2 * this.#entriesMax)) {
       const record = roster.get(id);
       if (!record) continue;
       if (record.member.state === 'suspect' && record.member.metadata.version > 0)
@@ -232,6 +229,14 @@ export class FullSync {
       claims.push(roster.claimBytes(id, now));
     }
     return claims;
+  }
+
+  /** The size of a step, which must also fit into a frame of the peer. */
+  get #entriesMax(): number {
+    const { context, writer } = this.#parts;
+    const { syncEntriesMax, metadataInlineBytesMax } = context.options;
+    const fitting = Math.floor(payloadBytesMax(writer.askerTerms) / (datagramReservedBytes + metadataInlineBytesMax));
+    return Math.max(1, Math.min(syncEntriesMax, fitting));
   }
 
   #ownClaim(now: Instant): Uint8Array {

@@ -92,6 +92,7 @@ export class MetadataPulls {
   #pull(id: NodeId, now: Instant): void {
     const record = this.#roster.get(id);
     if (!isWanted(record) || !isReachable(record.member)) return;
+    if (record.member.metadata.bytesLength > this.#context.options.metadataBytesMax) return;
     this.#wanted.set(id, plusMs(now, (2 + 4 * this.#context.random.float()) * this.#context.options.periodMs));
     if (this.#streams.count('metadata') >= metadataPullsMax) return;
     const pull = encodeMessage({

@@ -110,6 +110,7 @@ export function checkMetadata(
   });
 }
 
-export function tooLarge(what: string, bytes: number, bytesMax: number): string {
-  return `${what} of ${bytes} bytes is larger than the ${bytesMax} allowed`;
+/** `member` is given if the limit is not that of this node. */
+export function tooLarge(what: string, bytes: number, bytesMax: number, member?: string): string {
+  return `${what} of ${bytes} bytes is larger than the ${bytesMax} ${member === undefined ? 'allowed' : `that ${member} takes`}`;
 }

@@ -12,8 +12,9 @@ import {
   sentMessages,
 } from '../../../test/swim-fixtures.js';
 import { assemblePacket, encodeMessage, encodeSender } from '../transport/codec.js';
+import { hasLongCount } from '../transport/disguises.js';
 import type { SwimEffect } from '../messages.js';
-import { decodeShortProbe, encodeShortProbe, offersShortProbes, shortName, type ShortProbe } from './short-probe.js';
+import { decodeShortProbe, encodeShortProbe, shortName, type ShortProbe } from './short-probe.js';
 
 const hex = (bytes: Uint8Array): string => Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 const datagramsOf = (effects: readonly SwimEffect[]): Uint8Array[] =>
@@ -67,12 +68,12 @@ describe('the bytes, which must never change,', () => {
     const plain = packetBytes(identity('b'), { kind: 'ack', seq: 7, unknownSender: false });
     expect(hex(offeringAck(7))).toBe(`${hex(header)}dc0004a162cd03e800920107`);
     expect(packetOf(offeringAck(7))).toEqual(packetOf(plain));
-    expect([offeringAck(7), plain].map(offersShortProbes)).toEqual([true, false]);
+    expect([offeringAck(7), plain].map(hasLongCount)).toEqual([true, false]);
   });
 
   test('of a packet with many messages are no offer', () => {
     const claims = Array.from({ length: 13 }, (_, at) => claim(`m${at}`));
-    expect(offersShortProbes(packetBytes(identity('b'), ...claims))).toBe(false);
+    expect(hasLongCount(packetBytes(identity('b'), ...claims))).toBe(false);
   });
 });
 

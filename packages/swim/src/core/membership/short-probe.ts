@@ -1,5 +1,5 @@
 import type { NodeId } from '@engram/kernel';
-import { headerBytes, nameAt, tagAt } from '../transport/codec.js';
+import { nameAt, tagAt } from '../transport/codec.js';
 import { hashText } from './digest.js';
 
 /**
@@ -10,7 +10,7 @@ import { hashText } from './digest.js';
  *     a -> short-ping -> b -> short-ack(wantsPing) -> a -> ping(b) -> b -> ack -> a
  *
  * Each is a whole datagram of one letter and numbers of four bytes. They are sent only to a member that has offered to read
- * them.
+ * them. Their length is fixed, so a further field needs a ping.
  */
 export type ShortProbe =
   /** `target` is from `shortName`, and `view` is as in a ping. */
@@ -49,13 +49,6 @@ export function decodeShortProbe(bytes: Uint8Array): ShortProbe | undefined {
 /** A hash of a member's id and of its cluster, as the header of a packet names it. */
 export function shortName(id: NodeId, header: Uint8Array, clusterTag = read(header, tagAt)): number {
   return hashText(id, read(header, nameAt) ^ clusterTag);
-}
-
-/**
- * Whether the sender of a valid packet reads short probes. It says so by writing a count of items below 16 in three bytes.
- */
-export function offersShortProbes(packet: Uint8Array): boolean {
-  return packet[headerBytes] === 0xdc && packet[headerBytes + 1] === 0 && (packet[headerBytes + 2] as number) < 16;
 }
 
 // A `DataView` would move the few bytes out of the heap, which costs more than all the rest.

@@ -3,6 +3,8 @@ import { clusterTagOf, packetHeader } from '../transport/codec.js';
 import type { Address } from '../membership/member.js';
 import type { StreamId } from '../messages.js';
 import type { SwimCore } from '../swim.js';
+import { ownTerms, PeerTerms } from '../transport/terms.js';
+import type { CallMessage } from './frames.js';
 import type { CallEffect } from './messages.js';
 
 /** What calls read of the membership protocol. They never change it. */
@@ -47,6 +49,8 @@ export interface CallSettings {
   readonly random: Random;
   /** Whether members without a route and blocked protocols are looked for and reported. */
   readonly watchesRoutes: boolean;
+  /** Shared with the membership protocol. @default a table of its own */
+  readonly peers?: PeerTerms;
   /** @default callLimits */
   readonly limits?: CallLimits;
 }
@@ -54,6 +58,7 @@ export interface CallSettings {
 /** What the parts of a `CallCore` share. */
 export class CallContext {
   readonly membership: Membership;
+  readonly peers: PeerTerms;
   readonly limits: CallLimits;
   readonly random: Random;
   readonly watchesRoutes: boolean;
@@ -63,7 +68,8 @@ export class CallContext {
   #effects: CallEffect[] = [];
   #nextStream = firstCallStream;
 
-  constructor({ cluster, membership, random, watchesRoutes, limits = callLimits }: CallSettings) {
+  constructor({ cluster, membership, random, watchesRoutes, peers, limits = callLimits }: CallSettings) {
+    this.peers = peers ?? new PeerTerms((id) => membership.member(id));
     this.#cluster = cluster;
     this.#header = packetHeader(cluster);
     this.membership = membership;
@@ -89,6 +95,13 @@ export class CallContext {
   fits(clusterId: string | undefined): boolean {
     const own = this.membership.clusterId;
     return clusterId === undefined || own === undefined || clusterId === own;
+  }
+
+  /** The response to an opening. */
+  welcome(readsTerms: boolean): CallMessage {
+    const { clusterId, options } = this.membership;
+    const { id: name, generation } = this.membership.self();
+    return { kind: 'welcome', name, generation, clusterId, terms: readsTerms ? ownTerms(options) : undefined };
   }
 
   /** Opens a stream with its first frame. Without an address, the stream leads to this node itself. */

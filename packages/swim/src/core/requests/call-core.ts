@@ -6,12 +6,13 @@ import { CallContext, type CallSettings } from './call-context.js';
 import { Callbacks } from './callbacks.js';
 import { Caller } from './caller.js';
 import { Dialer, type Outcome } from './dialer.js';
-import { mayAskForCallback, packetOf, readCallbackRequest, readOpening, type Opening } from './hello.js';
+import { packetOf, readCallbackRequest, readOpening, type Opening } from './hello.js';
 import type { CallEffect, CallError, CallEvent } from './messages.js';
 import { PortCheck } from './port-check.js';
 import { Responder } from './responder.js';
 import { RouteTable } from './route-table.js';
 import { RouteWatch } from './route-watch.js';
+import { SizeChecks } from './size-checks.js';
 import { Tunnels } from './tunnels.js';
 
 /**
@@ -21,6 +22,7 @@ import { Tunnels } from './tunnels.js';
  *     caller, responder    the two ends of a connection
  *     dialer               finds a route for a connection: direct, by callback or through a tunnel
  *     callbacks, tunnels   serve the dialers of other members
+ *     size-checks          keep frames off a connection that its member does not take
  *     route-watch          finds members without a route
  *     port-check           finds blocked protocols
  */
@@ -28,6 +30,7 @@ export class CallCore implements Core<CallEvent, CallEffect> {
   readonly #context: CallContext;
   readonly #routes: RouteTable;
   readonly #dialer: Dialer;
+  readonly #sizes: SizeChecks;
   readonly #caller: Caller;
   readonly #responder: Responder;
   readonly #callbacks: Callbacks;
@@ -40,8 +43,9 @@ export class CallCore implements Core<CallEvent, CallEffect> {
     this.#context = context;
     this.#routes = new RouteTable(context.random.fork('relays'));
     this.#dialer = new Dialer(context, this.#routes, (outcome, now) => this.#searched(outcome, now));
-    this.#caller = new Caller(context, this.#dialer, this.#routes);
-    this.#responder = new Responder(context);
+    this.#sizes = new SizeChecks(context, this.#dialer);
+    this.#caller = new Caller(context, this.#dialer, this.#routes, this.#sizes);
+    this.#responder = new Responder(context, this.#sizes);
     this.#callbacks = new Callbacks(context, this.#responder);
     this.#tunnels = new Tunnels(context, this.#dialer);
     this.#watch = new RouteWatch(context, this.#dialer, (name) => this.#isConnectedDirectly(name));
@@ -56,7 +60,7 @@ export class CallCore implements Core<CallEvent, CallEffect> {
 
   /** Whether a datagram may concern this core. `SwimCore` gets it either way. */
   wantsDatagram(bytes: Uint8Array): boolean {
-    return this.#dialer.awaitsAcks || this.#ports.awaitsAcks || mayAskForCallback(bytes);
+    return this.#dialer.awaitsAcks || this.#ports.awaitsAcks || readCallbackRequest(this.#context, bytes) !== undefined;
   }
 
   /** Whether a connection to this member is open or being opened. */
@@ -86,6 +90,7 @@ export class CallCore implements Core<CallEvent, CallEffect> {
       this.#caller.nextDeadline,
       this.#responder.nextDeadline,
       this.#dialer.nextDeadline,
+      this.#sizes.nextDeadline,
       this.#callbacks.nextDeadline,
       this.#tunnels.nextDeadline,
       this.#watch.nextDeadline,
@@ -137,8 +142,8 @@ export class CallCore implements Core<CallEvent, CallEffect> {
   }
 
   #opened({ stream, from, opening }: Extract<CallEvent, { kind: 'stream-opened' }>, now: Instant): void {
-    if (opening.kind === 'hello') this.#responder.accept(stream, from, opening.from, now);
-    else if (opening.kind === 'tunnel') this.#tunnels.accept(stream, now);
+    if (opening.kind === 'hello') this.#responder.accept(stream, from, opening, now);
+    else if (opening.kind === 'tunnel') this.#tunnels.accept(stream, opening, now);
     else this.#dialer.calledBack(stream, opening, now);
   }
 
@@ -146,13 +151,14 @@ export class CallCore implements Core<CallEvent, CallEffect> {
   #received(stream: StreamId, bytes: Uint8Array, now: Instant): void {
     if (this.#caller.received(stream, bytes, now) || this.#tunnels.received(stream, bytes, now)) return;
     if (this.#dialer.received(stream, bytes, now) || this.#callbacks.received(stream, bytes, now)) return;
-    this.#responder.received(stream, bytes, now);
+    if (!this.#sizes.received(stream, now)) this.#responder.received(stream, bytes, now);
   }
 
   #closed(stream: StreamId, reason: string, now: Instant): void {
     this.#caller.closed(stream, reason, now);
     this.#responder.closed(stream, reason);
     this.#dialer.closed(stream, reason, now);
+    this.#sizes.closed(stream, now);
     this.#callbacks.close(stream);
     this.#tunnels.closed(stream);
   }
@@ -186,6 +192,7 @@ export class CallCore implements Core<CallEvent, CallEffect> {
 
   #memberChanged(member: Member, now: Instant): void {
     this.#routes.memberChanged(member);
+    this.#sizes.memberChanged(member);
     this.#caller.memberChanged(member, now);
     this.#responder.memberChanged(member);
     this.#watch.memberChanged(member, now);
@@ -195,6 +202,7 @@ export class CallCore implements Core<CallEvent, CallEffect> {
   #stop(error: CallError): void {
     this.#caller.stop(error);
     this.#responder.stop(error);
+    this.#sizes.stop();
     this.#callbacks.stop();
     this.#tunnels.stop();
     this.#watch.stop();
@@ -205,6 +213,7 @@ export class CallCore implements Core<CallEvent, CallEffect> {
     this.#caller.wake(now);
     this.#responder.wake(now);
     this.#dialer.wake(now);
+    this.#sizes.wake(now);
     this.#callbacks.wake(now);
     this.#tunnels.wake(now);
     this.#watch.wake(now);

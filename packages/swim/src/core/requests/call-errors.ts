@@ -1,12 +1,43 @@
-import type { NodeId } from '@engram/kernel';
+import type { EngramError, NodeId } from '@engram/kernel';
+import { versionRefusal } from '@engram/kernel/internal/core';
 import { updateTopic } from '../broadcasts/update.js';
 import { isReachable } from '../membership/claims.js';
 import type { Member } from '../membership/member.js';
 import { tooLarge } from '../membership/metadata.js';
 import { refusals } from '../membership/refusal-check.js';
+import { spokenVersions, type Stranger } from '../transport/terms.js';
 import type { Membership } from './call-context.js';
 import { leavingText, type Failure } from './frames.js';
 import type { CallError, StartCall } from './messages.js';
+
+/** A payload that another member does not take. */
+export interface Excess {
+  readonly limitedBy: NodeId;
+  readonly bytes: number;
+  /** Unless `isTold`, the most that the member is known to take. */
+  readonly bytesMax: number;
+  readonly isTold: boolean;
+}
+
+/** @param what such as `a request` */
+export function tooLargeFor(what: string, { limitedBy, bytes, bytesMax, isTold }: Excess): CallError {
+  const cause = isTold
+    ? ''
+    : ' as far as is known: it runs 0.9.0, which tells no limit, and closed a connection at this size';
+  return {
+    code: 'payload_too_large',
+    message: tooLarge(what, bytes, bytesMax, limitedBy) + cause,
+    hint: `Send less at once, or raise protocol.streamBytesMax on ${limitedBy}.`,
+    details: { limitedBy, bytes, bytesMax },
+  };
+}
+
+export function noCommonVersion({ id, address, versions }: Stranger): EngramError {
+  return versionRefusal('@engram/swim', `${id} at ${address}`, spokenVersions, versions, {
+    member: id,
+    mayHaveRun: false,
+  });
+}
 
 export function unavailable(message: string): CallError {
   return { code: 'unavailable', message };

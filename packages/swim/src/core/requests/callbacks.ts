@@ -4,7 +4,7 @@ import type { Address } from '../membership/member.js';
 import type { StreamId } from '../messages.js';
 import { RecentIds } from '../broadcasts/recent-ids.js';
 import type { CallContext } from './call-context.js';
-import { encodeOpening, readOpening, type Opening } from './hello.js';
+import { encodeOpening, ownOpening, readOpening, type CallbackRequest } from './hello.js';
 import type { Responder } from './responder.js';
 
 /** Dials the members that cannot connect to this node. Once such a member has sent its hello, it is a caller like any other. */
@@ -27,11 +27,12 @@ export class Callbacks {
   }
 
   /** Dials only the address of a known member, so that a datagram cannot direct this node to any other. */
-  requested({ from, token }: Pick<Opening, 'from' | 'token'>, now: Instant): void {
+  requested({ from, token, readsTerms }: CallbackRequest, now: Instant): void {
     const { membership, limits } = this.#context;
     const member = membership.member(from.id);
     if (!member || this.#waiting.size >= limits.connectionsMax || !this.#served.add(`${from.id}/${token}`)) return;
-    const stream = this.#context.open(member.address, encodeOpening(this.#context, 'callback', from.id, token));
+    const opening = { ...ownOpening(this.#context, 'callback', from.id), token };
+    const stream = this.#context.open(member.address, encodeOpening(this.#context, opening, readsTerms));
     this.#waiting.set(stream, member.address);
     this.#deadlines.set(stream, plusMs(now, membership.options.streamTimeoutMs));
   }
@@ -43,7 +44,7 @@ export class Callbacks {
     const hello = readOpening(this.#context, bytes);
     if (hello?.kind === 'hello' && hello.target === this.#context.membership.self().id) {
       this.#forget(stream);
-      this.#responder.accept(stream, address, hello.from, now);
+      this.#responder.accept(stream, address, hello, now);
     } else this.close(stream);
     return true;
   }

@@ -4,20 +4,36 @@ import { isReachable } from '../membership/claims.js';
 import { Deadlines } from '../deadlines.js';
 import type { Address, Member } from '../membership/member.js';
 import type { Rejection, StreamId } from '../messages.js';
+import { hasCommonVersion, ownTerms } from '../transport/terms.js';
+import type { Terms } from '../transport/wire.js';
 import type { CallContext } from './call-context.js';
-import { departure, invalidCall, noRoute, reported, takesNoRequests, tooLate, unavailable } from './call-errors.js';
+import {
+  departure,
+  invalidCall,
+  noCommonVersion,
+  noRoute,
+  reported,
+  takesNoRequests,
+  tooLargeFor,
+  tooLate,
+  unavailable,
+} from './call-errors.js';
 import { Connection } from './connection.js';
 import type { Dial, Dialer, Found, Search } from './dialer.js';
-import { errorPartsId, type Reply } from './frames.js';
+import type { Hop, Reply } from './frames.js';
 import { readOtherResponse } from './hello.js';
 import { Line } from './line.js';
 import type { CallError, CallId, StartCall } from './messages.js';
 import type { RouteTable } from './route-table.js';
+import type { Obstacle, SizeChecks } from './size-checks.js';
 
 interface Call extends Pick<StartCall, 'to' | 'topic' | 'timeoutMs'> {
   readonly id: CallId;
   readonly peer: Peer;
   readonly deadline: Instant;
+  readonly checkedBytes: number;
+  /** Whether it waits for `SizeChecks`. */
+  isOnTrial: boolean;
   /** Undefined once it is sent. */
   bytes: Uint8Array | undefined;
   /** Defined once it is sent. */
@@ -58,6 +74,7 @@ export class Caller {
   readonly #context: CallContext;
   readonly #dialer: Dialer;
   readonly #routes: RouteTable;
+  readonly #sizes: SizeChecks;
   readonly #calls = new Map<CallId, Call>();
   readonly #peers = new Map<NodeId, Peer>();
   readonly #byStream = new Map<StreamId, { readonly peer: Peer; readonly line: Line<Call> }>();
@@ -73,10 +90,11 @@ export class Caller {
   readonly #rareMessages = new Set<Call>();
   #waitingBytes = 0;
 
-  constructor(context: CallContext, dialer: Dialer, routes: RouteTable) {
+  constructor(context: CallContext, dialer: Dialer, routes: RouteTable, sizes: SizeChecks) {
     this.#context = context;
     this.#dialer = dialer;
     this.#routes = routes;
+    this.#sizes = sizes;
   }
 
   get nextDeadline(): Instant | undefined {
@@ -92,7 +110,7 @@ export class Caller {
   }
 
   start(start: StartCall, now: Instant): void {
-    const { call: id, to, topic, bytes, timeoutMs } = start;
+    const { call: id, to, topic, bytes, timeoutMs, checkedBytes = bytes.length } = start;
     const member = this.#context.membership.member(to);
     if (member) this.#noticeRestart(member, now);
     const error = invalidCall(this.#context.membership, start) ?? this.#overload(start);
@@ -100,7 +118,19 @@ export class Caller {
       return this.#context.emit({ kind: 'call-failed', call: id, error: error!, mayHaveRun: false });
     if (this.#bareCores.get(to) === member.generation) return this.#turnAway(id, topic, bytes, takesNoRequests(to));
     const peer = this.#peers.get(to) ?? this.#addPeer(member, now);
-    const call: Call = { id, to, topic, timeoutMs, peer, bytes, line: undefined, deadline: plusMs(now, timeoutMs) };
+    const deadline = plusMs(now, timeoutMs);
+    const call: Call = {
+      id,
+      to,
+      topic,
+      timeoutMs,
+      peer,
+      bytes,
+      checkedBytes,
+      isOnTrial: false,
+      line: undefined,
+      deadline,
+    };
     this.#calls.set(id, call);
     this.#callDeadlines.set(call, call.deadline);
     peer.isKept ||= start.isRare !== true;
@@ -124,7 +154,8 @@ export class Caller {
     line.responded();
     if (typeof message === 'string') this.#lose(peer, line, rejected(line.connection, peer, message));
     else if (message.kind === 'answer' || message.kind === 'failure') this.#replied(line, message);
-    else if (message.kind !== 'credit') this.#lose(peer, line, rejected(line.connection, peer, 'misplaced'));
+    else if (message.kind !== 'credit' && message.kind !== 'unknown')
+      this.#lose(peer, line, rejected(line.connection, peer, 'misplaced'));
     this.#proceed(peer, now);
     return true;
   }
@@ -275,10 +306,10 @@ export class Caller {
     peer.searchAt = plusMs(now, this.#context.membership.options.periodMs);
   }
 
-  #found(peer: Peer, member: Member, { stream, route, response }: Found, now: Instant): void {
+  #found(peer: Peer, member: Member, { stream, route, relay, response }: Found, now: Instant): void {
     this.#endSearch(peer, now);
     const connection = new Connection(this.#context, stream, member.address);
-    const refusal = this.#refusalIn(response, connection, peer);
+    const refusal = this.#readWelcome(response, connection, peer, member, relay);
     if (refusal && !peer.line) this.#refused(peer, refusal);
     const isBetter = !peer.line || peer.line.isSilent || (route === 'direct' && peer.line.route !== 'direct');
     if (refusal || !isBetter) connection.close();
@@ -291,7 +322,14 @@ export class Caller {
     this.#proceed(peer, now);
   }
 
-  #refusalIn(response: Uint8Array, connection: Connection, peer: Peer): Refusal | undefined {
+  /** Exchanges terms with the expected process. Returns the refusal that any other response is. */
+  #readWelcome(
+    response: Uint8Array,
+    connection: Connection,
+    peer: Peer,
+    member: Member,
+    relay: Hop | undefined,
+  ): Refusal | undefined {
     const { name, generation } = peer;
     const message = connection.read(response);
     if (typeof message === 'string') {
@@ -309,9 +347,27 @@ export class Caller {
     if (message.kind !== 'welcome') return { error: rejected(connection, peer, 'misplaced'), takesMessages: false };
     if (!this.#context.fits(message.clusterId))
       return { error: rejected(connection, peer, 'other-cluster-id'), takesMessages: false };
-    if (message.name === name && message.generation === generation) return undefined;
+    if (message.name === name && message.generation === generation)
+      return this.#agree(connection, member, message.terms, relay);
     if (message.name === name && message.generation > generation) this.#context.emit({ kind: 'restart-seen', name });
     return { error: unavailable(`another process has taken the place of ${name}`), takesMessages: true };
+  }
+
+  #agree(
+    connection: Connection,
+    member: Member,
+    terms: Terms | undefined,
+    relay: Hop | undefined,
+  ): Refusal | undefined {
+    if (terms && !hasCommonVersion(terms)) {
+      const { versions } = terms;
+      this.#context.emit({ kind: 'stranger-seen', member, versions });
+      return { error: noCommonVersion({ ...member, versions }), takesMessages: false };
+    }
+    this.#context.peers.learn(member, terms);
+    connection.agree(member.id, terms, relay);
+    if (terms) connection.send({ kind: 'terms', terms: ownTerms(this.#context.membership.options), relay });
+    return undefined;
   }
 
   #refused(peer: Peer, { error, takesMessages }: Refusal): void {
@@ -323,15 +379,13 @@ export class Caller {
   }
 
   #replied(line: Line<Call>, reply: Reply): void {
-    const { errorParts } = line;
-    line.errorParts = reply.kind === 'answer' && reply.id === errorPartsId ? reply.bytes : undefined;
     const call = this.#calls.get(reply.id);
     // The reply may have crossed a cancel.
     if (call?.line !== line) return;
     this.#remove(call);
     if (reply.kind === 'answer')
       return this.#context.emit({ kind: 'call-answered', call: call.id, bytes: reply.bytes });
-    const { failure, text } = reply;
+    const { failure, text, errorParts } = reply;
     const mayHaveRun = failure !== 'no-handler' && failure !== 'busy';
     const error = reported(failure, text, call);
     this.#context.emit({ kind: 'call-failed', call: call.id, error, mayHaveRun, ...(errorParts && { errorParts }) });
@@ -347,6 +401,7 @@ export class Caller {
     if (!line) return;
     if (peer.retired?.sent.size === 0) this.#closeRetired(peer, peer.retired);
     if (!line.isSilent) this.#send(peer, line, now);
+    if (isIdle(peer) && !peer.isKept) return this.#drop(peer, unavailable('no call needs the connection'));
     this.#listen(line, now);
     if (peer.retired) this.#listen(peer.retired, now);
     if (isIdle(peer)) this.#peerDeadlines.set(peer, plusMs(now, this.#context.limits.idleMs));
@@ -359,6 +414,7 @@ export class Caller {
       const { id, topic, deadline } = call;
       // Its wake is due, and reports the timeout.
       if (deadline <= now) continue;
+      if (call.checkedBytes > line.connection.safeBytes && !this.#fits(call, line, now)) continue;
       const bytes = call.bytes!;
       const timeoutMs = Math.ceil(msBetween(now, deadline));
       line.connection.send(
@@ -370,6 +426,26 @@ export class Caller {
       line.sent.add(call);
       this.#countWaiting(peer, -bytes.length);
     }
+  }
+
+  /** Unless the call fits, it fails or waits for a trial. */
+  #fits(call: Call, { connection }: Line<Call>, now: Instant): boolean {
+    if (call.isOnTrial) return false;
+    const onTried = (obstacle: Obstacle | undefined, at: Instant): void => {
+      call.isOnTrial = false;
+      if (obstacle && call.peer.waiting.has(call)) this.#obstruct(call, obstacle);
+      this.#proceed(call.peer, at);
+    };
+    const outcome = this.#sizes.check(connection, call.checkedBytes, onTried, now);
+    call.isOnTrial = outcome === 'on-trial';
+    if (typeof outcome === 'object') this.#obstruct(call, outcome);
+    return outcome === 'fits';
+  }
+
+  #obstruct(call: Call, obstacle: Obstacle): void {
+    const what = call.topic === undefined ? 'a message' : 'a request';
+    this.#fail(call, 'code' in obstacle ? obstacle : tooLargeFor(what, obstacle));
+    this.#remove(call);
   }
 
   #listen(line: Line<Call>, now: Instant): void {
@@ -456,6 +532,8 @@ export class Caller {
     this.#rareMessages.delete(call);
     (call.line?.sent ?? call.peer.waiting).delete(call);
     this.#countWaiting(call.peer, -(call.bytes?.length ?? 0));
+    // A trial may outlast the call, and must not keep its payload.
+    call.bytes = undefined;
   }
 
   #countWaiting(peer: Peer, bytes: number): void {

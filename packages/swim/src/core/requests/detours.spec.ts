@@ -2,11 +2,18 @@
 import { Random } from '@engram/kernel';
 import { expect, test } from 'vitest';
 import { alive, CallBench } from '../../../test/call-fixtures.js';
-import { addressOf, cluster, id, identity } from '../../../test/swim-fixtures.js';
+import { addressOf, cluster, header, id, identity, packetOf } from '../../../test/swim-fixtures.js';
+import { encodePacket } from '../transport/codec.js';
+import { openingToken } from '../transport/wire.js';
 import { CallContext, firstCallStream as first } from './call-context.js';
-import { encodeCallbackRequest, encodeOpening } from './hello.js';
+import { encodeCallbackRequest, encodeOpening, ownOpening } from './hello.js';
 
-const b = new CallContext({ cluster, membership: { self: () => alive('b') }, random: Random.fromSeed(1) });
+const b = new CallContext({
+  cluster,
+  membership: { self: () => alive('b'), member: alive },
+  random: Random.fromSeed(1),
+});
+const openingOfB = (kind, target) => encodeOpening(b, ownOpening(b, kind, id(target)), true);
 const kinds = (effects) => effects.map(({ kind }) => kind);
 
 const open = (a, kind, stream, token = 0) =>
@@ -23,7 +30,7 @@ const askForCallback = (a, token, target = 'a') =>
 function tunnelToC() {
   const a = new CallBench();
   open(a, 'tunnel', -1);
-  frame(a, -1, encodeOpening(b, 'hello', id('c')));
+  frame(a, -1, openingOfB('hello', 'c'));
   frame(a, first, Uint8Array.of(1));
   return a;
 }
@@ -45,8 +52,8 @@ test('a relay refuses tunnels beyond its limit', () => {
 });
 
 test.each([
-  ['another tunnel', encodeOpening(b, 'tunnel', id('c'))],
-  ['the relay itself', encodeOpening(b, 'hello', id('a'))],
+  ['another tunnel', openingOfB('tunnel', 'c')],
+  ['the relay itself', openingOfB('hello', 'a')],
   ['no member', Uint8Array.of(1, 2, 3)],
 ])('a tunnel that leads to %s is closed', (_, bytes) => {
   const a = new CallBench();
@@ -72,4 +79,17 @@ test('callbacks that get no hello are limited, and closed after the timeout of a
 
 test('a callback that no search waits for is closed', () => {
   expect(open(new CallBench(), 'callback', -1, 7)).toEqual([{ kind: 'close-stream', stream: -1 }]);
+});
+
+test('a release that takes the disguised hello for a ping gets the real one, until it fails to respond', () => {
+  const a = new CallBench();
+  const isDisguised = (effects) =>
+    packetOf(effects.findLast(({ kind }) => kind === 'open-stream').bytes, 'stream').messages[0].isDisguised;
+  const terms = { versions: { min: 3, max: 4 }, streamBytesMax: 2 ** 20 };
+  const messages = [{ kind: 'ack', seq: openingToken, unknownSender: false }];
+  expect(isDisguised(a.call(1, 'b'))).toBe(true);
+  expect(isDisguised(frame(a, first, encodePacket(header, { from: identity('b'), messages, terms })))).toBe(false);
+
+  const effects = a.handle({ kind: 'stream-closed', stream: first + 1, reason: 'ended by the other side' });
+  expect(packetOf(effects.at(-1).bytes).messages[1]).toEqual({ kind: 'dial-back', isDisguised: true });
 });

@@ -2,17 +2,26 @@ import { plusMs, type Instant, type NodeId } from '@engram/kernel';
 import { earliest } from '@engram/kernel/internal/timing';
 import { Deadlines } from '../deadlines.js';
 import type { Member } from '../membership/member.js';
+import { refusals } from '../membership/refusal-check.js';
 import type { StreamId } from '../messages.js';
 import type { Packet } from '../transport/wire.js';
 import type { CallContext } from './call-context.js';
-import { decodeCallFrame } from './frames.js';
-import { encodeCallbackRequest, encodeOpening, readOtherResponse, type Opening } from './hello.js';
+import { decodeCallFrame, type Hop } from './frames.js';
+import {
+  encodeCallbackRequest,
+  encodeOpening,
+  ownOpening,
+  packetOf,
+  readOtherResponse,
+  type Opening,
+} from './hello.js';
 import type { Route, RouteTable } from './route-table.js';
 
 /** A stream on which a member has responded to the hello. It now belongs to whoever asked for it. */
 export interface Found {
   readonly stream: StreamId;
   readonly route: Route;
+  readonly relay: Hop | undefined;
   readonly response: Uint8Array;
 }
 
@@ -27,7 +36,7 @@ export interface Dial {
    */
   readonly purpose: 'call' | 'check' | 'tunnel' | 'direct';
   /** @default the hello of this node */
-  readonly hello?: Uint8Array;
+  readonly hello?: Opening;
   readonly onFound: (found: Found, now: Instant) => void;
   readonly onFailed: (reason: string, now: Instant) => void;
 }
@@ -44,7 +53,7 @@ export interface Outcome {
 /** A dial in progress. */
 export interface Search {
   readonly dial: Dial;
-  readonly hello: Uint8Array;
+  readonly hello: Opening;
   readonly endAt: Instant;
   readonly attempts: Set<Attempt>;
   readonly askedRelays: Set<NodeId>;
@@ -68,6 +77,9 @@ interface Attempt {
   readonly route: Route;
   /** False while a relay has not sent its own welcome. */
   hasSentHello: boolean;
+  /** Whether the next member on the route was known to speak version 3 or later. */
+  readonly isTold: boolean;
+  relay?: Hop;
 }
 
 /** A callback is requested this often within one timeout of a probe, because datagrams get lost. */
@@ -119,7 +131,7 @@ export class Dialer {
     const detoursAt = plusMs(now, membership.options.timeoutMs);
     const search: Search = {
       dial,
-      hello: dial.hello ?? encodeOpening(this.#context, 'hello', member.id),
+      hello: dial.hello ?? ownOpening(this.#context, 'hello', member.id),
       endAt: plusMs(now, membership.options.streamTimeoutMs),
       attempts: new Set(),
       askedRelays: new Set(),
@@ -132,8 +144,7 @@ export class Dialer {
       hasAskedRelays: false,
     };
     this.#searches.add(search);
-    const stream = this.#context.open(isLocal ? undefined : member.address, search.hello);
-    this.#add({ stream, search, route: 'direct', hasSentHello: true });
+    this.#dialDirectly(search);
     if (detour === 'callback') search.askAt = now;
     else if (detour && purpose === 'call') this.#askRelay(search, detour.via);
     this.#proceed(search, now);
@@ -156,7 +167,8 @@ export class Dialer {
   received(stream: StreamId, bytes: Uint8Array, now: Instant): boolean {
     const attempt = this.#attempts.get(stream);
     if (!attempt) return false;
-    const { search, route } = attempt;
+    const { search, route, relay } = attempt;
+    if (this.#repeatsUndisguised(attempt, bytes)) return true;
     if (typeof route === 'object' && !attempt.hasSentHello) {
       this.#relayResponded(attempt, route.via, bytes, now);
       return true;
@@ -166,7 +178,7 @@ export class Dialer {
     this.cancel(search);
     this.#routes.found(member, route);
     this.#onOutcome({ member, route, isPortOpen: route === 'direct' || search.isConnected }, now);
-    onFound({ stream, route, response: bytes }, now);
+    onFound({ stream, route, relay, response: bytes }, now);
     return true;
   }
 
@@ -175,6 +187,9 @@ export class Dialer {
     if (!attempt) return;
     const { search } = attempt;
     this.#close(attempt);
+    // A process of an older release may have taken the place of the one that told its terms, and rejects a real opening.
+    const mayBeRejected = attempt.isTold && attempt.relay === undefined && !refusals.has(reason);
+    if (mayBeRejected) this.#context.peers.forget(nextOn(attempt));
     if (attempt.route === 'direct') {
       search.isConnected = false;
       search.reason = reason;
@@ -185,12 +200,12 @@ export class Dialer {
     this.#proceed(search, now);
   }
 
-  calledBack(stream: StreamId, { from, token }: Opening, now: Instant): void {
+  calledBack(stream: StreamId, { from, token, readsTerms }: Opening, now: Instant): void {
     const search = this.#byToken.get(token);
     if (search?.dial.member.id !== from.id) return this.#context.emit({ kind: 'close-stream', stream });
     this.#withdrawToken(search);
-    this.#add({ stream, search, route: 'callback', hasSentHello: true });
-    this.#context.emit({ kind: 'send-stream', stream, bytes: search.hello });
+    this.#add({ stream, search, route: 'callback', hasSentHello: true, isTold: readsTerms });
+    this.#sendHello(search, stream, readsTerms);
     this.#proceed(search, now);
   }
 
@@ -209,6 +224,32 @@ export class Dialer {
 
   get #stepMs(): number {
     return this.#context.membership.options.timeoutMs / asksMax;
+  }
+
+  #dialDirectly(search: Search): void {
+    const { id, address } = search.dial.member;
+    const isTold = this.#context.peers.of(id) !== undefined;
+    const to = id === this.#context.membership.self().id ? undefined : address;
+    const stream = this.#context.open(to, encodeOpening(this.#context, search.hello, isTold));
+    this.#add({ stream, search, route: 'direct', hasSentHello: true, isTold });
+  }
+
+  #sendHello(search: Search, stream: StreamId, isTold: boolean): void {
+    this.#context.emit({ kind: 'send-stream', stream, bytes: encodeOpening(this.#context, search.hello, isTold) });
+  }
+
+  /** A release without the disguises takes a disguised opening for a ping. Its ack has its terms. */
+  #repeatsUndisguised(attempt: Attempt, response: Uint8Array): boolean {
+    const { peers } = this.#context;
+    const { search, route, isTold, relay } = attempt;
+    const packet = isTold || relay || route === 'callback' ? undefined : packetOf(this.#context, response, 'stream');
+    if (!packet?.terms || packet.from.id !== nextOn(attempt)) return false;
+    peers.learn(packet.from, packet.terms);
+    if (!peers.of(packet.from.id)) return false;
+    this.#close(attempt);
+    if (typeof route === 'object') this.#askRelay(search, route.via);
+    else this.#dialDirectly(search);
+    return true;
   }
 
   #proceed(search: Search, now: Instant): void {
@@ -258,8 +299,10 @@ export class Dialer {
     const relay = this.#context.membership.member(via);
     if (!relay) return;
     search.askedRelays.add(via);
-    const stream = this.#context.open(relay.address, encodeOpening(this.#context, 'tunnel', via));
-    this.#add({ stream, search, route: { via }, hasSentHello: false });
+    const isTold = this.#context.peers.of(via) !== undefined;
+    const opening = encodeOpening(this.#context, ownOpening(this.#context, 'tunnel', via), isTold);
+    const stream = this.#context.open(relay.address, opening);
+    this.#add({ stream, search, route: { via }, hasSentHello: false, isTold });
   }
 
   #relayResponded(attempt: Attempt, via: NodeId, bytes: Uint8Array, now: Instant): void {
@@ -267,7 +310,8 @@ export class Dialer {
     const message = decodeCallFrame(bytes)?.message;
     if (message?.kind === 'welcome' && message.name === via) {
       attempt.hasSentHello = true;
-      return this.#context.emit({ kind: 'send-stream', stream, bytes: search.hello });
+      attempt.relay = { name: via, streamBytesMax: message.terms?.streamBytesMax };
+      return this.#sendHello(search, stream, message.terms !== undefined);
     }
     this.#close(attempt);
     if (readOtherResponse(this.#context, bytes) === 'ack') {
@@ -303,4 +347,9 @@ export class Dialer {
     this.#remove(attempt);
     this.#context.emit({ kind: 'close-stream', stream: attempt.stream });
   }
+}
+
+/** The member that this node is connected to in an attempt. */
+function nextOn({ route, search }: Attempt): NodeId {
+  return typeof route === 'object' ? route.via : search.dial.member.id;
 }

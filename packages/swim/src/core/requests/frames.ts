@@ -1,8 +1,9 @@
 import type { NodeId } from '@engram/kernel';
-import { isClusterId, isNodeId, isPlainArray } from '@engram/kernel/internal/core';
+import { isClusterId, isNodeId } from '@engram/kernel/internal/core';
 import { isBytes } from '@engram/kernel/internal/realms';
 import { Packr } from '@engram/kernel/internal/packr';
-import { isTopic } from '../transport/codec.js';
+import { isStreamLimit, isTopic, termsFields, termsOf, unpackArray } from '../transport/codec.js';
+import type { Terms } from '../transport/wire.js';
 
 /** Why a member did not answer a request. The position in this list is sent. */
 export const failures = ['no-handler', 'handler-failed', 'answer-too-large', 'answer-dropped', 'busy', 'late'] as const;
@@ -10,11 +11,6 @@ export type Failure = (typeof failures)[number];
 
 /** The text with which a member that leaves refuses a request as `busy`. */
 export const leavingText = 'leaving';
-
-/**
- * No call has this id. An answer with it carries the code and the details of the failure that follows it at once.
- */
-export const errorPartsId = 0;
 
 /** Limit of the text of a failure, in characters. */
 export const failureTextMax = 1_024;
@@ -27,6 +23,7 @@ export const timeoutMsMax = 2 ** 31 - 1;
  *     caller                        member
  *       | --- hello --------------> |    see `hello.ts`
  *       | <------------ welcome --- |    or failure(0, busy)
+ *       | --- terms --------------> |    if the welcome has terms
  *       | --- request(1) ---------> |
  *       | --- message(2) ---------> |
  *       | <---------- answer(2) --- |
@@ -34,7 +31,14 @@ export const timeoutMsMax = 2 ** 31 - 1;
  *       | <------------- credit --- |
  */
 export type CallMessage =
-  | { readonly kind: 'welcome'; readonly name: NodeId; readonly generation: number; readonly clusterId?: string }
+  | {
+      readonly kind: 'welcome';
+      readonly name: NodeId;
+      readonly generation: number;
+      readonly clusterId?: string | undefined;
+      readonly terms?: Terms | undefined;
+    }
+  | { readonly kind: 'terms'; readonly terms: Terms; readonly relay?: Hop | undefined }
   | {
       readonly kind: 'request';
       readonly id: number;
@@ -46,11 +50,27 @@ export type CallMessage =
   | { readonly kind: 'message'; readonly id: number; readonly bytes: Uint8Array }
   | { readonly kind: 'cancel'; readonly id: number }
   | Reply
-  | { readonly kind: 'credit' };
+  | { readonly kind: 'credit' }
+  /** A kind that only a later version knows. It counts for the credit, and is skipped. */
+  | { readonly kind: 'unknown'; readonly number: number };
+
+/** A member that must take the frames of a connection: its other end, or its relay. */
+export interface Hop {
+  readonly name: NodeId;
+  /** Undefined if the member has told no terms. */
+  readonly streamBytesMax: number | undefined;
+}
 
 export type Reply =
   | { readonly kind: 'answer'; readonly id: number; readonly bytes: Uint8Array }
-  | { readonly kind: 'failure'; readonly id: number; readonly failure: Failure; readonly text: string };
+  | {
+      readonly kind: 'failure';
+      readonly id: number;
+      readonly failure: Failure;
+      readonly text: string;
+      /** The code and the details of what the handler threw, as the driver encodes them. */
+      readonly errorParts?: Uint8Array | undefined;
+    };
 
 /** On the wire: a msgpack array of the tag, the credit, the number of the message, and its fields. */
 export interface CallFrame {
@@ -62,21 +82,17 @@ export interface CallFrame {
 }
 
 const packr = new Packr({ useRecords: false });
-const numberOf = { welcome: 0, request: 1, message: 2, cancel: 3, answer: 4, failure: 5, credit: 6 } as const;
+const numberOf = { welcome: 0, request: 1, message: 2, cancel: 3, answer: 4, failure: 5, credit: 6, terms: 7 } as const;
+const kindCount = Object.keys(numberOf).length;
 
 export function encodeCallFrame({ tag, credit, message }: CallFrame): Uint8Array {
-  return packr.pack([tag, credit, numberOf[message.kind], ...fieldsOf(message)]);
+  const number = message.kind === 'unknown' ? message.number : numberOf[message.kind];
+  return packr.pack([tag, credit, number, ...fieldsOf(message)]);
 }
 
-/** Decodes untrusted bytes. Never throws. A payload shares its memory with `bytes`. */
+/** Decodes untrusted bytes, and skips further fields. Never throws. A payload shares its memory with `bytes`. */
 export function decodeCallFrame(bytes: Uint8Array): CallFrame | undefined {
-  if (!isPlainArray(bytes, 0, 1)) return undefined;
-  let items: readonly unknown[];
-  try {
-    items = packr.unpack(bytes) as unknown[];
-  } catch {
-    return undefined;
-  }
+  const items = unpackArray(bytes) ?? [];
   const [tag, credit] = items;
   const message = messageOf(items);
   return message && isWhole(tag) && isWhole(credit) ? { tag, credit, message } : undefined;
@@ -85,7 +101,14 @@ export function decodeCallFrame(bytes: Uint8Array): CallFrame | undefined {
 function fieldsOf(message: CallMessage): readonly unknown[] {
   switch (message.kind) {
     case 'welcome':
-      return [message.name, message.generation, message.clusterId ?? ''];
+      return [
+        message.name,
+        message.generation,
+        message.clusterId ?? '',
+        ...(message.terms ? termsFields(message.terms) : []),
+      ];
+    case 'terms':
+      return [...termsFields(message.terms), message.relay?.name ?? '', message.relay?.streamBytesMax ?? 0];
     case 'request':
       return [message.id, message.timeoutMs, message.topic, message.bytes];
     case 'message':
@@ -94,44 +117,61 @@ function fieldsOf(message: CallMessage): readonly unknown[] {
     case 'cancel':
       return [message.id];
     case 'failure':
-      return [message.id, failures.indexOf(message.failure), message.text];
+      return [
+        message.id,
+        failures.indexOf(message.failure),
+        message.text,
+        ...(message.errorParts ? [message.errorParts] : []),
+      ];
     case 'credit':
+    case 'unknown':
       return [];
   }
 }
 
 function messageOf(items: readonly unknown[]): CallMessage | undefined {
   const [, , number, id, a, b, c] = items;
-  const fields = items.length - 3;
-  if (number === numberOf.credit) return fields === 0 ? { kind: 'credit' } : undefined;
-  if (number === numberOf.welcome) return fields === 3 ? welcomeOf(id, a, b) : undefined;
+  if (number === numberOf.credit) return { kind: 'credit' };
+  if (number === numberOf.welcome) return welcomeOf(items.slice(3));
+  if (number === numberOf.terms) return callerTermsOf(items.slice(3));
+  if (isWhole(number) && number >= kindCount) return { kind: 'unknown', number };
   if (!isWhole(id)) return undefined;
   switch (number) {
     case numberOf.request:
-      return fields === 4 && isWhole(a) && a <= timeoutMsMax && (b === '' || isTopic(b)) && isBytes(c)
+      return isWhole(a) && a <= timeoutMsMax && (b === '' || isTopic(b)) && isBytes(c)
         ? { kind: 'request', id, timeoutMs: a, topic: b, bytes: c }
         : undefined;
     case numberOf.message:
-      return fields === 2 && isBytes(a) ? { kind: 'message', id, bytes: a } : undefined;
+      return isBytes(a) ? { kind: 'message', id, bytes: a } : undefined;
     case numberOf.cancel:
-      return fields === 1 ? { kind: 'cancel', id } : undefined;
+      return { kind: 'cancel', id };
     case numberOf.answer:
-      return fields === 2 && isBytes(a) ? { kind: 'answer', id, bytes: a } : undefined;
+      return isBytes(a) ? { kind: 'answer', id, bytes: a } : undefined;
     case numberOf.failure: {
-      const failure = isWhole(a) ? failures[a] : undefined;
-      return fields === 3 && failure && typeof b === 'string' && b.length <= failureTextMax
-        ? { kind: 'failure', id, failure, text: b }
-        : undefined;
+      // A later version may know further causes. The handler may have run.
+      const failure = isWhole(a) ? (failures[a] ?? 'handler-failed') : undefined;
+      if (!failure || typeof b !== 'string' || b.length > failureTextMax) return undefined;
+      return { kind: 'failure', id, failure, text: b, ...(isBytes(c) && { errorParts: c }) };
     }
     default:
       return undefined;
   }
 }
 
-function welcomeOf(name: unknown, generation: unknown, clusterId: unknown): CallMessage | undefined {
-  if (!isNodeId(name) || !isWhole(generation)) return undefined;
-  if (clusterId === '') return { kind: 'welcome', name, generation };
-  return isClusterId(clusterId) ? { kind: 'welcome', name, generation, clusterId } : undefined;
+function welcomeOf([name, generation, clusterId, ...rest]: readonly unknown[]): CallMessage | undefined {
+  if (!isNodeId(name) || !isWhole(generation) || !(clusterId === '' || isClusterId(clusterId))) return undefined;
+  const terms = termsOf(rest);
+  return { kind: 'welcome', name, generation, ...(clusterId !== '' && { clusterId }), ...(terms && { terms }) };
+}
+
+function callerTermsOf(fields: readonly unknown[]): CallMessage | undefined {
+  const terms = termsOf(fields);
+  const [name, streamBytesMax] = fields.slice(3);
+  if (!terms || !(streamBytesMax === 0 || isStreamLimit(streamBytesMax))) return undefined;
+  if (name === '') return { kind: 'terms', terms };
+  return isNodeId(name)
+    ? { kind: 'terms', terms, relay: { name, streamBytesMax: streamBytesMax || undefined } }
+    : undefined;
 }
 
 function isWhole(value: unknown): value is number {

@@ -2,7 +2,6 @@ import { plusMs, type Instant } from '@engram/kernel';
 import { earliest } from '@engram/kernel/internal/timing';
 import type { CallContext } from './call-context.js';
 import type { Connection } from './connection.js';
-import { errorPartsId } from './frames.js';
 import type { Route } from './route-table.js';
 
 /**
@@ -13,8 +12,6 @@ export class Line<Call> {
   readonly connection: Connection;
   readonly route: Route;
   readonly sent = new Set<Call>();
-  /** What the latest reply carried, if it had `errorPartsId`. */
-  errorParts: Uint8Array | undefined;
   readonly #context: CallContext;
   #health: 'responsive' | 'pinged' | 'silent' = 'responsive';
   /** When the health gets worse, unless a frame arrives. */
@@ -69,7 +66,7 @@ export class Line<Call> {
     if (this.#quietAt === undefined || this.#quietAt > now) return true;
     if (this.#health === 'responsive') {
       // A member responds to a cancel, also to that of an id which no call has.
-      this.connection.send({ kind: 'cancel', id: errorPartsId });
+      this.connection.send({ kind: 'cancel', id: 0 });
       this.#health = 'pinged';
       this.#quietAt = this.#afterTimeout(now);
     } else {

@@ -1,4 +1,5 @@
 import type { ErrorCode, NodeId } from '@engram/kernel';
+import type { VersionRange } from '@engram/kernel/internal/core';
 import type { Address, Member } from '../membership/member.js';
 import type { ProbeOutcome, Rejection, StreamId } from '../messages.js';
 import type { Failure } from './frames.js';
@@ -22,6 +23,8 @@ export interface StartCall {
   readonly timeoutMs: number;
   /** A connection that carries only such calls is closed after the last of them. */
   readonly isRare?: boolean | undefined;
+  /** The size that the member must take. @default the length of `bytes` */
+  readonly checkedBytes?: number | undefined;
 }
 
 export interface HandlerFailed {
@@ -59,6 +62,7 @@ export interface CallError {
   readonly code: ErrorCode;
   readonly message: string;
   readonly hint?: string;
+  readonly details?: Readonly<Record<string, unknown>>;
   /** The member's address has refused the connection, and no detour was found. */
   readonly isRefused?: boolean;
 }
@@ -80,6 +84,8 @@ export type CallEffect =
   | { readonly kind: 'restart-seen'; readonly name: NodeId }
   /** A running member has lost its last route, or has one again. The loss also ends when it leaves or restarts. */
   | { readonly kind: 'route-changed'; readonly name: NodeId; readonly hasRoute: boolean }
+  /** The member has no version in common with this node. */
+  | { readonly kind: 'stranger-seen'; readonly member: Member; readonly versions: VersionRange }
   | { readonly kind: 'port-blocked'; readonly member: Member; readonly protocols: readonly Protocol[] }
   | { readonly kind: 'call-answered'; readonly call: CallId; readonly bytes: Uint8Array }
   /** `mayHaveRun` is false if it is certain that no handler has seen the call. */

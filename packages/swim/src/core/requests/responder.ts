@@ -5,12 +5,12 @@ import type { Address, Identity, Member } from '../membership/member.js';
 import type { Rejection, StreamId } from '../messages.js';
 import { tooLarge } from '../membership/metadata.js';
 import type { CallContext } from './call-context.js';
-import { departure, unavailable } from './call-errors.js';
+import { departure, tooLargeFor, unavailable } from './call-errors.js';
 import { Connection } from './connection.js';
-import { errorPartsId, failureTextMax, leavingText, type CallMessage, type Reply } from './frames.js';
+import { failureTextMax, leavingText, type CallMessage, type Reply } from './frames.js';
+import type { Opening } from './hello.js';
 import type { CallError, HandlerFailed, RunId } from './messages.js';
-
-type QueuedReply = Reply & Pick<HandlerFailed, 'errorParts'>;
+import type { Obstacle, SizeChecks } from './size-checks.js';
 
 /** A connection that another member opened. Its maps are keyed by the caller's ids. */
 interface Client {
@@ -18,7 +18,9 @@ interface Client {
   readonly connection: Connection;
   readonly runs: Map<number, Run>;
   /** Replies that wait for room on the connection. */
-  readonly replies: Map<number, QueuedReply>;
+  readonly replies: Map<number, Reply>;
+  /** The answers among them that wait for `SizeChecks`. */
+  readonly onTrial: Set<number>;
   lastId: number;
 }
 
@@ -37,6 +39,7 @@ export class Responder {
   /** Whether new requests are refused. */
   isLeaving = false;
   readonly #context: CallContext;
+  readonly #sizes: SizeChecks;
   readonly #clients = new Map<StreamId, Client>();
   readonly #runs = new Map<RunId, Run>();
   readonly #deadlines = new Deadlines<Run | Client>();
@@ -44,8 +47,9 @@ export class Responder {
   #heldBytes = 0;
   #nextRun: RunId = 1;
 
-  constructor(context: CallContext) {
+  constructor(context: CallContext, sizes: SizeChecks) {
     this.#context = context;
+    this.#sizes = sizes;
   }
 
   get nextDeadline(): Instant | undefined {
@@ -58,18 +62,17 @@ export class Responder {
     return [...this.#clients.values()].some(({ replies }) => replies.size > 0);
   }
 
-  accept(stream: StreamId, from: Address, caller: Identity, now: Instant): void {
-    const { membership, limits } = this.#context;
+  accept(stream: StreamId, from: Address, { from: caller, readsTerms }: Opening, now: Instant): void {
+    const { limits } = this.#context;
     const connection = new Connection(this.#context, stream, from);
     if (this.#clients.size >= limits.connectionsMax) {
       connection.send({ kind: 'failure', id: 0, failure: 'busy', text: '' });
       return connection.close();
     }
-    const client: Client = { caller, connection, runs: new Map(), replies: new Map(), lastId: 0 };
+    const client: Client = { caller, connection, runs: new Map(), replies: new Map(), onTrial: new Set(), lastId: 0 };
     this.#clients.set(stream, client);
-    const { id: name, generation } = membership.self();
-    const { clusterId } = membership;
-    connection.send({ kind: 'welcome', name, generation, ...(clusterId !== undefined && { clusterId }) });
+    connection.agree(caller.id, undefined);
+    connection.send(this.#context.welcome(readsTerms));
     this.#proceed(client, now);
   }
 
@@ -103,7 +106,8 @@ export class Responder {
     const run = this.#runs.get(id);
     if (!run) return;
     const reply = { kind: 'failure' as const, id: run.id, failure, text: text.slice(0, failureTextMax) };
-    const fits = errorParts !== undefined && errorParts.length <= this.#context.membership.options.messageBytesMax;
+    const bytesMax = Math.min(this.#context.membership.options.messageBytesMax, run.client.connection.safeBytes);
+    const fits = errorParts !== undefined && errorParts.length <= bytesMax;
     this.#finish(run, fits ? { ...reply, errorParts } : reply, now);
   }
 
@@ -136,7 +140,12 @@ export class Responder {
   }
 
   #serve(client: Client, message: CallMessage, now: Instant): Rejection | undefined {
-    if (message.kind === 'credit') return undefined;
+    if (message.kind === 'credit' || message.kind === 'unknown') return undefined;
+    if (message.kind === 'terms') {
+      this.#context.peers.learn(client.caller, message.terms);
+      client.connection.agree(client.caller.id, message.terms, message.relay);
+      return undefined;
+    }
     if (message.kind === 'cancel') return void this.#cancel(client, message.id);
     if (message.kind !== 'request' && message.kind !== 'message') return 'misplaced';
     const { id, bytes } = message;
@@ -176,7 +185,7 @@ export class Responder {
     client.connection.send({ kind: 'credit' });
   }
 
-  #finish(run: Run, reply: QueuedReply, now: Instant): void {
+  #finish(run: Run, reply: Reply, now: Instant): void {
     this.#remove(run);
     this.#queue(run.client, reply);
     this.#proceed(run.client, now);
@@ -186,12 +195,34 @@ export class Responder {
   #proceed(client: Client, now: Instant): void {
     for (const reply of client.replies.values()) {
       if (!client.connection.hasRoom) break;
+      const isLarge = reply.kind === 'answer' && reply.bytes.length > client.connection.safeBytes;
+      if (isLarge && !this.#fits(client, reply.id, reply.bytes.length, now)) continue;
       this.#unqueue(client, reply.id);
-      if (reply.errorParts) client.connection.send({ kind: 'answer', id: errorPartsId, bytes: reply.errorParts });
       client.connection.send(reply);
     }
     // The caller closes an idle connection sooner. Closing it here could cross a new request.
     this.#deadlines.set(client, plusMs(now, 2 * this.#context.limits.idleMs));
+  }
+
+  /** Unless the answer fits, it waits for a trial, or a failure takes its place at the end of the queue. */
+  #fits(client: Client, id: number, bytes: number, now: Instant): boolean {
+    if (client.onTrial.has(id)) return false;
+    const onTried = (obstacle: Obstacle | undefined, at: Instant): void => {
+      if (!client.onTrial.delete(id)) return;
+      if (obstacle) this.#obstruct(client, id, obstacle);
+      this.#proceed(client, at);
+    };
+    const outcome = this.#sizes.check(client.connection, bytes, onTried, now);
+    if (outcome === 'on-trial') client.onTrial.add(id);
+    else if (outcome !== 'fits') this.#obstruct(client, id, outcome);
+    return outcome === 'fits';
+  }
+
+  #obstruct(client: Client, id: number, obstacle: Obstacle): void {
+    this.#unqueue(client, id);
+    if ('code' in obstacle) return this.#queue(client, { kind: 'failure', id, failure: 'answer-dropped', text: '' });
+    const { message: text } = tooLargeFor('an answer', obstacle);
+    this.#queue(client, { kind: 'failure', id, failure: 'answer-too-large', text });
   }
 
   #drop(client: Client, error: CallError): void {
@@ -214,7 +245,7 @@ export class Responder {
     this.#heldBytes -= run.bytesLength;
   }
 
-  #queue(client: Client, reply: QueuedReply): void {
+  #queue(client: Client, reply: Reply): void {
     client.replies.set(reply.id, reply);
     this.#heldBytes += lengthOf(reply);
   }
@@ -222,10 +253,11 @@ export class Responder {
   #unqueue(client: Client, id: number): void {
     this.#heldBytes -= lengthOf(client.replies.get(id));
     client.replies.delete(id);
+    client.onTrial.delete(id);
   }
 }
 
-function lengthOf(reply: QueuedReply | undefined): number {
+function lengthOf(reply: Reply | undefined): number {
   if (!reply) return 0;
   return reply.kind === 'answer' ? reply.bytes.length : reply.text.length + (reply.errorParts?.length ?? 0);
 }

@@ -4,7 +4,7 @@ import type { StreamId } from '../messages.js';
 import type { CallContext } from './call-context.js';
 import type { Dialer, Found, Search } from './dialer.js';
 import { encodeCallFrame } from './frames.js';
-import { readOpening } from './hello.js';
+import { readOpening, type Opening } from './hello.js';
 
 interface Tunnel {
   readonly caller: StreamId;
@@ -14,8 +14,8 @@ interface Tunnel {
 }
 
 /**
- * The connections that this node relays. It passes the frames of one stream to another unchanged, so the two ends keep
- * their own hello, ids and flow control. Their window also bounds what waits in the sockets of this node.
+ * The connections that this node relays. After the hello, it passes the frames of one stream to another unchanged, so the two
+ * ends keep their own ids and flow control. Their window also bounds what waits in the sockets of this node.
  */
 export class Tunnels {
   readonly #context: CallContext;
@@ -33,14 +33,13 @@ export class Tunnels {
     return this.#deadlines.next;
   }
 
-  accept(stream: StreamId, now: Instant): void {
+  accept(stream: StreamId, { readsTerms }: Opening, now: Instant): void {
     const { membership, limits, tag } = this.#context;
     if (this.#tunnels.size >= limits.tunnelsMax) return this.#context.emit({ kind: 'close-stream', stream });
     const tunnel: Tunnel = { caller: stream, search: undefined, member: undefined };
     this.#tunnels.add(tunnel);
     this.#byStream.set(stream, tunnel);
-    const { id: name, generation } = membership.self();
-    const welcome = encodeCallFrame({ tag, credit: 0, message: { kind: 'welcome', name, generation } });
+    const welcome = encodeCallFrame({ tag, credit: 0, message: this.#context.welcome(readsTerms) });
     this.#context.emit({ kind: 'send-stream', stream, bytes: welcome });
     this.#deadlines.set(tunnel, plusMs(now, 2 * membership.options.streamTimeoutMs));
   }
@@ -68,11 +67,11 @@ export class Tunnels {
   }
 
   /** The caller's first frame must be a hello for another known member, and no frame may follow before the response. */
-  #connect(tunnel: Tunnel, hello: Uint8Array, now: Instant): void {
+  #connect(tunnel: Tunnel, bytes: Uint8Array, now: Instant): void {
     const { membership } = this.#context;
-    const opening = tunnel.search ? undefined : readOpening(this.#context, hello);
-    const member = opening?.kind === 'hello' ? membership.member(opening.target) : undefined;
-    if (!member || member.id === membership.self().id) return this.#close(tunnel);
+    const hello = tunnel.search ? undefined : readOpening(this.#context, bytes);
+    const member = hello?.kind === 'hello' ? membership.member(hello.target) : undefined;
+    if (!hello || !member || member.id === membership.self().id) return this.#close(tunnel);
     tunnel.search = this.#dialer.start(
       {
         member,

@@ -1,9 +1,10 @@
+import { Packr } from '@engram/kernel/internal/packr';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { cases } from '../../../../../tools/testing/test-tier.js';
 import { header, limits, packetBytes } from '../../../test/swim-fixtures.js';
-import { datagramMessages, frameMessages, identities } from '../../../test/wire-arbitraries.js';
-import { decodePacket, encodePacket } from './codec.js';
+import { datagramMessages, frameMessages, furtherFields, identities } from '../../../test/wire-arbitraries.js';
+import { assemblePacket, decodePacket, encodeMessage, encodePacket, encodeSender } from './codec.js';
 import type { Channel, Packet } from './wire.js';
 
 const plain = (packet: Packet): unknown =>
@@ -25,6 +26,35 @@ describe('every encoded packet decodes to the same value', () => {
     await fc.assert(
       fc.property(identities, messages, (from, list) => {
         const outcome = decodePacket(encodePacket(header, { from, messages: list }), header, channel, limits);
+        expect(outcome.kind === 'packet' && plain(outcome.packet)).toEqual(plain({ from, messages: list }));
+      }),
+      { numRuns: cases(400) },
+    );
+  });
+});
+
+describe('unknown kinds and further fields are skipped', () => {
+  const packr = new Packr({ useRecords: false });
+
+  /** A later version writes nil in place of the optional fields that it leaves out. */
+  function extended(message, further) {
+    const fields = packr.unpack(encodeMessage(message));
+    if (message.kind === 'sync-digest') fields[2] = fields[2].map((entry) => [...entry, ...further]);
+    const lacksOptional =
+      (message.kind === 'ack' && !message.unknownSender) || (message.state === 'alive' && !message.metadata);
+    return packr.pack([...fields, ...(lacksOptional ? [null] : []), ...further]);
+  }
+
+  test.each([
+    ['datagram', datagramMessages],
+    ['stream', frameMessages],
+  ] as const)('in a %s', async (channel, messages) => {
+    const unknownKind = fc.integer({ min: 21, max: 1_000 });
+    await fc.assert(
+      fc.property(identities, messages, unknownKind, furtherFields, (from, list, kind, further) => {
+        const invented = packr.pack([kind, ...further]);
+        const encoded = [invented, ...list.flatMap((message) => [extended(message, further), invented])];
+        const outcome = decodePacket(assemblePacket(header, encodeSender(from), encoded), header, channel, limits);
         expect(outcome.kind === 'packet' && plain(outcome.packet)).toEqual(plain({ from, messages: list }));
       }),
       { numRuns: cases(400) },

@@ -1,7 +1,15 @@
 import { describe, expect, test } from 'vitest';
 import { parseClusterId } from '@engram/kernel';
 import { claim, cluster, header, id, identity, limits, packetBytes } from '../../../test/swim-fixtures.js';
-import { decodePacket, encodePacket, headerBytes, packetHeader, packetOverhead, encodeSender } from './codec.js';
+import {
+  decodePacket,
+  encodePacket,
+  headerBytes,
+  packetHeader,
+  packetOverhead,
+  encodeSender,
+  encodeTerms,
+} from './codec.js';
 import { incarnationMax } from '../membership/member.js';
 import type { WireMessage } from './wire.js';
 
@@ -83,6 +91,35 @@ describe('the bytes of version 2', () => {
   });
 });
 
+describe('the bytes of version 3, and the disguises that version 2 reads', () => {
+  const hello = { kind: 'opening', purpose: 'hello', target: id('b'), token: 0xca11ca11 };
+  const terms = { versions: { min: 2, max: 3 }, streamBytesMax: 2 ** 20 };
+
+  test.each([
+    [{ ...hello, isDisguised: false }, 'stream', '941300a162ceca11ca11'],
+    [{ ...hello, isDisguised: true }, 'stream', '9400ceca11ca11a162ce6b657074'],
+    [{ kind: 'dial-back', isDisguised: false }, 'datagram', '9114'],
+    [{ kind: 'dial-back', isDisguised: true }, 'datagram', '9203ce6261636b'],
+  ])('of %j', (message, channel, bytes) => {
+    expect(hex(packetBytes(from, message))).toBe(hex(raw(1, bytes)));
+    expect(decodePacket(raw(1, bytes), header, channel, limits).packet).toEqual({ from, messages: [message] });
+  });
+
+  test.each([
+    [true, '94120203ce00100000'],
+    [false, '9409ac656e6772616d2e7465726d7301c40994120203ce00100000'],
+  ])('of terms for a peer that has told its own: %s', (isTold, bytes) => {
+    expect(hex(encodeTerms(terms, isTold))).toBe(bytes);
+    const { packet } = decodePacket(raw(2, `910e${bytes}`), header, 'stream', limits);
+    expect(packet).toEqual({ from, messages: [{ kind: 'sync-done' }], terms });
+  });
+
+  test('a message for a member that is named like the disguise of terms stays a message', () => {
+    const message = { kind: 'message', target: id('engram.terms'), generation: 1, bytes: encodeTerms(terms, true) };
+    expect(decodePacket(packetBytes(from, message), header, 'stream', limits).packet.messages).toHaveLength(1);
+  });
+});
+
 describe('rejected before parsing', () => {
   const good = packetBytes(from, { kind: 'nack', seq: 1 });
   const patched = (at: number, byte: number): Uint8Array => Uint8Array.from(good, (b, i) => (i === at ? byte : b));
@@ -145,10 +182,8 @@ describe('malformed', () => {
 
 describe('an invalid message', () => {
   test.each([
-    ['of an unknown kind', '9163'],
     ['that is no array', '07'],
     ['without a kind', '90'],
-    ['with a field too many', '93030708'],
     ['with a field missing', '9103'],
     ['with a negative number', '9203ff'],
     ['with a fraction', '9203cb3ff8000000000000'],
@@ -165,9 +200,8 @@ describe('an invalid message', () => {
     ],
     ['with metadata of version 0', '9704a162aa31302e302e302e313a62cd03e80000c4020102'],
     ['with a short hash', '9804a162aa31302e302e302e313a62cd03e80002cd0384c40100'],
+    ['with terms whose versions are out of order', '94120302ce00100000'],
     ['with text for bytes', '9409a162cd03e8a161'],
-    ['with a flag of 2', '93010702'],
-    ['with a redundant flag', '93010700'],
   ])('%s invalidates the packet', (_, bytes) => expect(reasonOf(raw(1, bytes))).toBe('bad-message'));
 
   test('so do two pings, whose answers would be larger than the packet', () => {

@@ -1,17 +1,33 @@
 import { hash64, unreachable, type ClusterId } from '@engram/kernel';
-import { isClusterId, isNodeId, isPlainArray, utf8Length } from '@engram/kernel/internal/core';
+import { isClusterId, isNodeId, isPlainArray, isVersionRange, utf8Length } from '@engram/kernel/internal/core';
 import { isBytes } from '@engram/kernel/internal/realms';
 import { Packr } from '@engram/kernel/internal/packr';
 import { generationMax, incarnationMax, isAddress, type Identity, type MemberState } from '../membership/member.js';
 import type { Rejection } from '../messages.js';
 import { bucketCount } from '../membership/digest.js';
-import type { BroadcastMessage, Channel, Claim, ClaimedMetadata, DigestEntry, Packet, WireMessage } from './wire.js';
+import { metadataHash } from '../membership/metadata.js';
+import { frameReservedBytes } from '../options.js';
+import { disguise, disguiseTerms, undisguise, undisguiseTerms } from './disguises.js';
+import {
+  headerBytes,
+  openingPurposes,
+  type BroadcastMessage,
+  type Channel,
+  type Claim,
+  type ClaimedMetadata,
+  type DigestEntry,
+  type Packet,
+  type Terms,
+  type WireMessage,
+} from './wire.js';
+
+export { headerBytes };
 
 /**
  * A packet on the wire:
  *
  *     2 bytes   "SW"
- *     1 byte    version
+ *     1 byte    2, the number of this layout
  *     4 bytes   hash of the cluster's name
  *     4 bytes   hash of its name and its id; 0 while the sender knows no id
  *     msgpack   [id, generation, incarnation, message, message, ...], each message an array that begins with its number
@@ -19,18 +35,18 @@ import type { BroadcastMessage, Channel, Claim, ClaimedMetadata, DigestEntry, Pa
  * The first eleven bytes are enough to reject packets of another cluster or version before anything is parsed.
  * `cluster-identity.ts` explains how a node learns the id of its cluster. Messages are encoded once and
  * concatenated, however many packets contain them. `short-probe.ts` has the only datagrams of another form.
+ *
+ * The decoder skips a message of an unknown kind, and the further fields of a known one.
  */
 export const wireVersion = 2;
-/** Length of the result of `packetHeader`. */
-export const headerBytes = 11;
 const magic = [0x53, 0x57] as const;
 /** Where the header has the hash of the cluster's name. */
 export const nameAt = 3;
 /** Where it has the hash of the name and the id. */
 export const tagAt = 7;
 
-/** Nested arrays: packet, message, list, entry of the list. */
-const depthMax = 4;
+/** Limit of nested arrays in all codecs. Four are used: packet, message, list, entry of the list. */
+const depthMax = 8;
 const messagesPerDatagramMax = 256;
 const messagesPerFrameMax = 16_384;
 /** Limit of a broadcast topic, in bytes of UTF-8. */
@@ -96,12 +112,32 @@ const numberOf = {
   'metadata-pull': 15,
   metadata: 16,
   'cluster-id': 17,
+  terms: 18,
+  opening: 19,
+  'dial-back': 20,
 } as const;
+const kindCount = Object.keys(numberOf).length;
 const states: readonly MemberState[] = ['alive', 'suspect', 'dead', 'left'];
 
 /** Encodes one message as it appears in a packet. */
 export function encodeMessage(message: WireMessage): Uint8Array {
-  return packr.pack(fieldsOf(message));
+  return packr.pack(fieldsOf(disguise(message)));
+}
+
+/** Encodes terms as the last message of a frame. `isTold`: its receiver is known to speak version 3 or later. */
+export function encodeTerms(terms: Terms, isTold: boolean): Uint8Array {
+  const encoded = packr.pack([numberOf.terms, ...termsFields(terms)]);
+  return isTold ? encoded : encodeMessage(disguiseTerms(encoded));
+}
+
+export function termsFields({ versions, streamBytesMax }: Terms): readonly number[] {
+  return [versions.min, versions.max, streamBytesMax];
+}
+
+/** Reads the first three of these untrusted fields. */
+export function termsOf([min, max, streamBytesMax]: readonly unknown[]): Terms | undefined {
+  const versions = { min, max };
+  return isVersionRange(versions) && isStreamLimit(streamBytesMax) ? { versions, streamBytesMax } : undefined;
 }
 
 /** Encodes the three items at the start of every packet of one sender. */
@@ -117,8 +153,7 @@ export function packetOverhead(sender: Uint8Array): number {
 /**
  * Assembles a packet from the results of `encodeMessage` and `encodeSender`.
  *
- * @param hasLongCount writes even a small count of items in three bytes. In an ack it offers short probes,
- * and in a frame it shows release 0.8.0 or later. A member of 0.9.0 refuses a peer whose frames lack it.
+ * @param hasLongCount writes even a small count of items in three bytes; see `disguises.ts`.
  */
 export function assemblePacket(
   header: Uint8Array,
@@ -133,14 +168,11 @@ export function assemblePacket(
   return concat([header, count, sender, ...messages]);
 }
 
-/** Whether a frame has the short count of items. Of release 0.8.0 and later, only the openings of `hello.ts` have it. */
-export function hasShortCount(frame: Uint8Array): boolean {
-  return (frame[headerBytes] ?? 0) >>> 4 === 0x9;
-}
-
 /** Encodes a whole packet. Never throws for packets of the core. The caller must check the size. */
-export function encodePacket(header: Uint8Array, packet: Packet): Uint8Array {
-  return assemblePacket(header, encodeSender(packet.from), packet.messages.map(encodeMessage));
+export function encodePacket(header: Uint8Array, packet: Packet, hasLongCount = false): Uint8Array {
+  const messages = packet.messages.map(encodeMessage);
+  if (packet.terms) messages.push(encodeTerms(packet.terms, true));
+  return assemblePacket(header, encodeSender(packet.from), messages, hasLongCount);
 }
 
 /** Decodes untrusted bytes. Never throws. The result shares no memory with `bytes`. */
@@ -152,20 +184,23 @@ export function decodePacket(
 ): DecodeOutcome {
   const refusal = refusalByHeader(bytes, header, channel, limits);
   if (refusal) return rejected(refusal);
-  if (!isPlainArray(bytes, headerBytes, depthMax)) return rejected('malformed');
-  let items: unknown;
-  try {
-    // Decode a copy: the decoder returns views of its input, and sockets reuse their buffers.
-    items = packr.unpack(bytes.slice(headerBytes));
-  } catch {
-    return rejected('malformed');
-  }
-  if (!Array.isArray(items) || items.length < 3) return rejected('malformed');
+  // Decode a copy: the decoder returns views of its input, and sockets reuse their buffers.
+  const items = unpackArray(bytes.slice(headerBytes));
+  if (!items || items.length < 3) return rejected('malformed');
   if (items.length - 3 > (channel === 'datagram' ? messagesPerDatagramMax : messagesPerFrameMax))
     return rejected('too-large');
-  const [id, generation, incarnation] = items as unknown[];
+  const [id, generation, incarnation] = items;
   if (!isNodeId(id) || !isGeneration(generation) || !isIncarnation(incarnation)) return rejected('bad-message');
   return decodeMessages(items.slice(3), { id, generation, incarnation }, channel, limits);
+}
+
+/** The items of an untrusted array. Undefined if the bytes are anything else. Payloads share their memory with `bytes`. */
+export function unpackArray(bytes: Uint8Array): readonly unknown[] | undefined {
+  try {
+    return isPlainArray(bytes, 0, depthMax) ? (packr.unpack(bytes) as unknown[]) : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 function refusalByHeader(
@@ -183,7 +218,7 @@ function refusalByHeader(
   return tag === own || tag === 0 || own === 0 ? undefined : 'other-cluster-id';
 }
 
-/** One invalid message rejects the whole packet, because no correct member sends one. */
+/** One invalid message of a known kind rejects the whole packet, because no correct member sends one. */
 function decodeMessages(
   items: readonly unknown[],
   from: Identity,
@@ -192,16 +227,33 @@ function decodeMessages(
 ): DecodeOutcome {
   const messages: WireMessage[] = [];
   let questions = 0;
+  let terms: Terms | undefined;
   for (const item of items) {
     if (!Array.isArray(item)) return rejected('bad-message');
-    const message = messageOf(item as unknown[], limits);
-    if (!message) return rejected('bad-message');
+    if (isUnknown(item)) continue;
+    const read = item[0] === numberOf.terms ? undefined : messageOf(item as unknown[], limits);
+    const encodedTerms = read && channel === 'stream' ? undisguiseTerms(read, messages) : undefined;
+    if (item[0] === numberOf.terms || encodedTerms) {
+      const fields = encodedTerms ? unpackArray(encodedTerms) : item;
+      terms = fields && termsOf(fields.slice(1));
+      if (!terms) return rejected('bad-message');
+      continue;
+    }
+    if (!read) return rejected('bad-message');
+    const message = undisguise(read, channel === 'stream');
     if (!isAtHome(message, channel)) return rejected('misplaced');
     // Each ping and ping-req costs an answer. With more than one, the answers would be larger than the packet.
     if (message.kind === 'ping' || message.kind === 'ping-req') questions++;
     messages.push(message);
   }
-  return questions > 1 ? rejected('bad-message') : { kind: 'packet', packet: { from, messages } };
+  if (questions > 1) return rejected('bad-message');
+  return { kind: 'packet', packet: terms ? { from, messages, terms } : { from, messages } };
+}
+
+/** Whether a message has a kind, or an opening has a purpose, that only a later version knows. */
+function isUnknown([number, purpose]: readonly unknown[]): boolean {
+  if (number === numberOf.opening) return isUint32(purpose) && purpose >= openingPurposes.length;
+  return isUint32(number) && number >= kindCount;
 }
 
 function isAtHome(message: WireMessage, channel: Channel): boolean {
@@ -215,7 +267,9 @@ function isAtHome(message: WireMessage, channel: Channel): boolean {
     case 'ping-req':
     case 'nack':
     case 'broadcast':
+    case 'dial-back':
       return channel === 'datagram';
+    case 'opening':
     case 'received':
     case 'sync-buckets':
     case 'sync-digest':
@@ -266,6 +320,10 @@ function fieldsOf(message: WireMessage): readonly unknown[] {
       return [numberOf.metadata, message.generation, message.version, message.bytes];
     case 'cluster-id':
       return [numberOf['cluster-id'], message.clusterId];
+    case 'opening':
+      return [numberOf.opening, openingPurposes.indexOf(message.purpose), message.target, message.token];
+    case 'dial-back':
+      return [numberOf['dial-back']];
     default:
       return unreachable(message);
   }
@@ -293,22 +351,15 @@ function metadataFields(metadata: ClaimedMetadata): readonly unknown[] {
 
 function messageOf(fields: readonly unknown[], limits: DecodeLimits): WireMessage | undefined {
   const [number, a, b, c] = fields;
-  const has = (count: number): boolean => fields.length === count + 1;
   switch (number) {
     case numberOf.ping:
-      return has(3) && isUint32(a) && isNodeId(b) && isUint32(c)
-        ? { kind: 'ping', seq: a, target: b, view: c }
-        : undefined;
+      return isUint32(a) && isNodeId(b) && isUint32(c) ? { kind: 'ping', seq: a, target: b, view: c } : undefined;
     case numberOf.ack:
-      return (has(1) || (has(2) && b === 1)) && isUint32(a)
-        ? { kind: 'ack', seq: a, unknownSender: b === 1 }
-        : undefined;
+      return isUint32(a) ? { kind: 'ack', seq: a, unknownSender: b === 1 } : undefined;
     case numberOf['ping-req']:
-      return has(3) && isUint32(a) && isNodeId(b) && isNodeId(c)
-        ? { kind: 'ping-req', seq: a, relay: b, target: c }
-        : undefined;
+      return isUint32(a) && isNodeId(b) && isNodeId(c) ? { kind: 'ping-req', seq: a, relay: b, target: c } : undefined;
     case numberOf.nack:
-      return has(1) && isUint32(a) ? { kind: 'nack', seq: a } : undefined;
+      return isUint32(a) ? { kind: 'nack', seq: a } : undefined;
     case numberOf.alive:
     case numberOf.suspect:
     case numberOf.dead:
@@ -317,31 +368,37 @@ function messageOf(fields: readonly unknown[], limits: DecodeLimits): WireMessag
     case numberOf.broadcast:
       return broadcastOf(fields);
     case numberOf.message:
-      return has(3) && isNodeId(a) && isGeneration(b) && isBytes(c)
+      return isNodeId(a) && isGeneration(b) && isBytes(c)
         ? { kind: 'message', target: a, generation: b, bytes: c }
         : undefined;
     case numberOf.received:
-      return has(0) ? { kind: 'received' } : undefined;
+      return { kind: 'received' };
     case numberOf['sync-buckets']:
-      return has(1) && isList(a, bucketCount, isUint32) && a.length === bucketCount
+      return isList(a, bucketCount, isUint32) && a.length === bucketCount
         ? { kind: 'sync-buckets', fingerprints: a }
         : undefined;
     case numberOf['sync-digest']:
       return syncDigestOf(fields);
     case numberOf['sync-wants']:
-      return has(1) && isList(a, messagesPerFrameMax, isNodeId) ? { kind: 'sync-wants', ids: a } : undefined;
+      return isList(a, messagesPerFrameMax, isNodeId) ? { kind: 'sync-wants', ids: a } : undefined;
     case numberOf['sync-done']:
-      return has(0) ? { kind: 'sync-done' } : undefined;
+      return { kind: 'sync-done' };
     case numberOf['metadata-pull']:
-      return has(2) && isGeneration(a) && isUint32(b)
-        ? { kind: 'metadata-pull', generation: a, version: b }
-        : undefined;
+      return isGeneration(a) && isUint32(b) ? { kind: 'metadata-pull', generation: a, version: b } : undefined;
     case numberOf.metadata:
-      return has(3) && isGeneration(a) && isUint32(b) && isBytes(c) && c.length <= limits.metadataBytesMax
+      return isGeneration(a) && isUint32(b) && isBytes(c) && c.length <= limits.metadataBytesMax
         ? { kind: 'metadata', generation: a, version: b, bytes: c }
         : undefined;
     case numberOf['cluster-id']:
-      return has(1) && isClusterId(a) ? { kind: 'cluster-id', clusterId: a } : undefined;
+      return isClusterId(a) ? { kind: 'cluster-id', clusterId: a } : undefined;
+    case numberOf.opening: {
+      const purpose = isUint32(a) ? openingPurposes[a] : undefined;
+      return purpose && isNodeId(b) && isUint32(c)
+        ? { kind: 'opening', purpose, target: b, token: c, isDisguised: false }
+        : undefined;
+    }
+    case numberOf['dial-back']:
+      return { kind: 'dial-back', isDisguised: false };
     default:
       return undefined;
   }
@@ -362,49 +419,46 @@ function claimOf(state: MemberState, fields: readonly unknown[], limits: DecodeL
     ageS: 0,
     metadata: undefined,
   } as const;
-  const [first, second] = rest;
+  const [first, second, third] = rest;
   switch (state) {
     case 'alive': {
-      if (rest.length === 0) return claim;
+      const hasMetadata = typeof first === 'number' && (isBytes(second) || isBytes(third));
+      if (!hasMetadata) return claim;
       const metadata = claimedMetadataOf(rest, limits);
       return metadata && { ...claim, metadata };
     }
     case 'suspect':
-      return rest.length === 1 && isNodeId(first) ? { ...claim, by: first } : undefined;
+      return isNodeId(first) ? { ...claim, by: first } : undefined;
     case 'dead':
-      return rest.length === 2 && isNodeId(first) && isAge(second) ? { ...claim, by: first, ageS: second } : undefined;
+      return isNodeId(first) && isAge(second) ? { ...claim, by: first, ageS: second } : undefined;
     case 'left':
-      return rest.length === 1 && isAge(first) ? { ...claim, ageS: first } : undefined;
+      return isAge(first) ? { ...claim, ageS: first } : undefined;
     default:
       return unreachable(state);
   }
 }
 
+/** A value above this node's limit is only announced, like one that is not in the claim. */
 function claimedMetadataOf(rest: readonly unknown[], limits: DecodeLimits): ClaimedMetadata | undefined {
   const [version, value, hash] = rest;
   if (!isUint32(version) || version === 0) return undefined;
-  if (rest.length === 2 && isBytes(value) && value.length <= limits.metadataBytesMax)
-    return { version, bytesLength: value.length, bytes: value, hash: undefined };
-  const isHashed =
-    rest.length === 3 &&
-    isUint32(value) &&
-    value <= limits.metadataBytesMax &&
-    isBytes(hash) &&
-    hash.length === hashBytes;
+  if (isBytes(value))
+    return value.length <= limits.metadataBytesMax
+      ? { version, bytesLength: value.length, bytes: value, hash: undefined }
+      : { version, bytesLength: value.length, bytes: undefined, hash: metadataHash(value) };
+  const isHashed = isUint32(value) && isBytes(hash) && hash.length === hashBytes;
   return isHashed ? { version, bytesLength: value, bytes: undefined, hash } : undefined;
 }
 
 function broadcastOf(fields: readonly unknown[]): BroadcastMessage | undefined {
   const [, origin, high, low, topic, bytes] = fields;
-  const isWhole =
-    fields.length === 6 && isNodeId(origin) && isUint32(high) && isUint32(low) && isTopic(topic) && isBytes(bytes);
+  const isWhole = isNodeId(origin) && isUint32(high) && isUint32(low) && isTopic(topic) && isBytes(bytes);
   return isWhole ? { kind: 'broadcast', origin, high, low, topic, bytes } : undefined;
 }
 
 function syncDigestOf(fields: readonly unknown[]): WireMessage | undefined {
   const [, buckets, entries, more] = fields;
   if (
-    fields.length !== 4 ||
     !isList(buckets, bucketCount, isBucket) ||
     !Array.isArray(entries) ||
     entries.length > messagesPerFrameMax ||
@@ -413,7 +467,7 @@ function syncDigestOf(fields: readonly unknown[]): WireMessage | undefined {
     return undefined;
   const digest: DigestEntry[] = [];
   for (const entry of entries as unknown[]) {
-    if (!Array.isArray(entry) || entry.length !== 5) return undefined;
+    if (!Array.isArray(entry)) return undefined;
     const [id, generation, incarnation, state, metadataVersion] = entry as unknown[];
     if (
       !isNodeId(id) ||
@@ -432,6 +486,10 @@ export function isTopic(value: unknown): value is string {
   return (
     typeof value === 'string' && value.length > 0 && value.length <= topicBytesMax && utf8Length(value) <= topicBytesMax
   );
+}
+
+export function isStreamLimit(value: unknown): value is number {
+  return Number.isSafeInteger(value) && (value as number) > frameReservedBytes;
 }
 
 const isWholeUpTo = (value: unknown, max: number): value is number =>

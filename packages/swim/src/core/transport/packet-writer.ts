@@ -1,6 +1,8 @@
 import type { NodeId } from '@engram/kernel';
 import type { ClusterIdentity } from '../membership/cluster-identity.js';
-import { assemblePacket, encodeMessage, encodeSender, packetOverhead } from './codec.js';
+import { assemblePacket, encodeMessage, encodeSender, encodeTerms, packetOverhead } from './codec.js';
+import { ownTerms } from './terms.js';
+import type { Terms } from './wire.js';
 import type { Address, Identity } from '../membership/member.js';
 import type { StreamId } from '../messages.js';
 import { encodeShortProbe, shortName, type ShortProbe } from '../membership/short-probe.js';
@@ -15,6 +17,8 @@ export interface PiggybackSource {
 
 /** Creates the packets of this node: the sender, the messages, and gossip in the remaining room. */
 export class PacketWriter {
+  /** The terms in the latest frame that was received. Every frame but the first of a stream responds to that one. */
+  askerTerms: Terms | undefined;
   readonly #context: SwimContext;
   readonly #cluster: ClusterIdentity;
   readonly #roster: VersionedMembers;
@@ -97,17 +101,23 @@ export class PacketWriter {
   }
 
   sendFrame(stream: StreamId, messages: readonly Uint8Array[]): void {
-    this.#context.emit({ kind: 'send-stream', stream, bytes: this.frame(messages) });
+    this.#respond(stream, [...this.#cluster.clusterIdMessage, ...messages]);
   }
 
-  /** The answer of a node that has not joined. It has no messages, so the peer learns neither members nor a cluster id. */
+  /** A refusal. It has no messages, so the peer learns neither members nor a cluster id. */
   sendEmptyFrame(stream: StreamId): void {
-    this.#context.emit({ kind: 'send-stream', stream, bytes: this.#frame([]) });
+    this.#respond(stream, []);
   }
 
-  /** Every frame contains the full cluster id, if it is known. */
+  /** The first frame of a stream. Any release may run at its address. It has the full cluster id, if that is known. */
   frame(messages: readonly Uint8Array[]): Uint8Array {
-    return this.#frame([...this.#cluster.clusterIdMessage, ...messages]);
+    const terms = encodeTerms(ownTerms(this.#context.options), false);
+    return this.#frame([...this.#cluster.clusterIdMessage, ...messages, terms]);
+  }
+
+  #respond(stream: StreamId, messages: readonly Uint8Array[]): void {
+    const terms = this.askerTerms ? [encodeTerms(ownTerms(this.#context.options), true)] : [];
+    this.#context.emit({ kind: 'send-stream', stream, bytes: this.#frame([...messages, ...terms]) });
   }
 
   #send(to: Address, messages: readonly Uint8Array[]): void {

@@ -1,4 +1,5 @@
 import type { NodeId } from '@engram/kernel';
+import type { VersionRange } from '@engram/kernel/internal/core';
 import type { Address, Identity, MemberState } from '../membership/member.js';
 
 /**
@@ -56,7 +57,33 @@ export type WireMessage =
    * The full id of the sender's cluster; the header only has a hash of it. Sent in every frame, and by gossip for
    * members that do not know the id yet.
    */
-  | { readonly kind: 'cluster-id'; readonly clusterId: string };
+  | { readonly kind: 'cluster-id'; readonly clusterId: string }
+  /** Begins a kept connection; see `hello.ts`. For `isDisguised`, see `disguises.ts`. */
+  | {
+      readonly kind: 'opening';
+      readonly purpose: OpeningPurpose;
+      readonly target: NodeId;
+      readonly token: number;
+      readonly isDisguised: boolean;
+    }
+  /** Follows a ping, and asks its target to open a connection to the sender. */
+  | { readonly kind: 'dial-back'; readonly isDisguised: boolean };
+
+/** The position in this list is sent. */
+export const openingPurposes = ['hello', 'callback', 'tunnel'] as const;
+export type OpeningPurpose = (typeof openingPurposes)[number];
+/** The token of a hello and of a tunnel's opening. */
+export const openingToken = 0xca_11_ca_11;
+
+/** What a peer tells about itself, from version 3 on. */
+export interface Terms {
+  readonly versions: VersionRange;
+  /** The largest frame that it takes. */
+  readonly streamBytesMax: number;
+}
+
+/** Length of the header of a packet. */
+export const headerBytes = 11;
 
 /** A statement about the state of a member, by the member itself or by another one. */
 export interface Claim extends Identity {
@@ -102,6 +129,8 @@ export interface DigestEntry extends Identity {
 export interface Packet {
   readonly from: Identity;
   readonly messages: readonly WireMessage[];
+  /** In the first frame of a stream, and in each response to a frame that had terms. */
+  readonly terms?: Terms;
 }
 
 /** How a packet arrived. Some messages are allowed on one channel only. */

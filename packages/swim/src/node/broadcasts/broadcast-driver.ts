@@ -9,13 +9,17 @@ import {
 import {
   decodeResponse,
   encodeUpdate,
+  updateOverheadBytes,
   updateTopic,
+  type Limit,
   type Segment,
   type UpdateResponse,
   type UpdateResult,
 } from '../../core/broadcasts/update.js';
 import { callLimits } from '../../core/requests/call-context.js';
-import { notReady } from '../../core/requests/call-errors.js';
+import { notReady, tooLargeFor } from '../../core/requests/call-errors.js';
+import { sizeTopic } from '../../core/requests/size-checks.js';
+import { payloadBytesMax } from '../../core/transport/terms.js';
 import { isTopic, topicBytesMax } from '../../core/transport/codec.js';
 import type { Member, MemberChange, RequestId, SwimCore, SwimEvent } from '../../core/index.js';
 import { tooLarge } from '../../core/membership/metadata.js';
@@ -28,6 +32,7 @@ import { WaitingLine } from '../waiting-line.js';
 
 /** A larger broadcast could be dropped from memory before it is sent. */
 const storableBytesMax = broadcastLimits.keptBytesMax / 4;
+const nothing = new Uint8Array(0);
 
 /** What broadcasts use of their node. */
 export interface BroadcastParts {
@@ -42,6 +47,7 @@ export interface BroadcastParts {
   /** Runs the listeners before it returns. */
   readonly onBroadcast: (event: BroadcastEvent) => void;
   readonly onMissed: (from: NodeId) => void;
+  readonly onWithheld: (effect: Extract<BroadcastEffect, { kind: 'withheld' }>) => void;
   /** The core has violated an invariant. */
   readonly onError: (error: unknown) => void;
 }
@@ -55,6 +61,9 @@ export class BroadcastDriver {
   readonly #sending: TurnBudget;
   /** The effect of the update that is being dispatched. */
   #accepted: Accepted | undefined;
+  /** Whether a large broadcast waits for the limits of members. Later ones wait behind it. */
+  #isChecking = false;
+  #closedBy: EngramError | undefined;
   /** Ends the wait of `drain`. */
   #onDrained: (() => void) | undefined;
 
@@ -70,7 +79,7 @@ export class BroadcastDriver {
       waitMsMax: 60_000,
       lengthMax: 4_096,
       bytesMax: callLimits.bytesPerMemberMax,
-      hasRoom: () => this.#core.hasRoom(clock.now()),
+      hasRoom: () => !this.#isChecking && this.#core.hasRoom(clock.now()),
     });
     const receiver = new BroadcastReceiver({
       membership,
@@ -91,11 +100,11 @@ export class BroadcastDriver {
   broadcast(topic: string, bytes: Uint8Array, signal: AbortSignal | undefined): Promise<void> {
     const refusal = this.#refusal(topic, bytes);
     if (refusal) return Promise.reject(refusal);
-    return this.#waiting.run(bytes.length, signal, () => {
-      if (this.#parts.membership.phase !== 'joined') return Promise.reject(notJoined(this.#parts.membership.phase));
-      this.#dispatch({ kind: 'broadcast', topic, bytes });
-      return this.#sending.step() ?? Promise.resolve();
-    });
+    return this.#waiting.run(bytes.length, signal, () =>
+      bytes.length > payloadBytesMax(undefined)
+        ? this.#checkAndAppend(topic, bytes, signal)
+        : this.#append(topic, bytes),
+    );
   }
 
   memberChanged({ kind, member }: MemberChange): void {
@@ -136,23 +145,56 @@ export class BroadcastDriver {
   }
 
   close(error: EngramError): void {
+    this.#closedBy = error;
     this.#driver.stop();
     this.#waiting.rejectAll(error);
     this.#onDrained?.();
   }
 
   get #isDrained(): boolean {
-    return this.#waiting.isEmpty && this.#core.isHandedOver && !this.#parts.membership.isGossipingOwnBroadcasts;
+    const isWaiting = this.#isChecking || !this.#waiting.isEmpty;
+    return !isWaiting && this.#core.isHandedOver && !this.#parts.membership.isGossipingOwnBroadcasts;
+  }
+
+  #append(topic: string, bytes: Uint8Array): Promise<void> {
+    if (this.#parts.membership.phase !== 'joined') return Promise.reject(notJoined(this.#parts.membership.phase));
+    this.#dispatch({ kind: 'broadcast', topic, bytes });
+    return this.#sending.step() ?? Promise.resolve();
+  }
+
+  /** A member that does not respond within a period does not hold the broadcast up. Its link omits what it does not take. */
+  async #checkAndAppend(topic: string, bytes: Uint8Array, signal: AbortSignal | undefined): Promise<void> {
+    const { calls, membership } = this.#parts;
+    const options = { topic: sizeTopic, timeoutMs: membership.options.periodMs, signal, checkedBytes: bytes.length };
+    this.#isChecking = true;
+    const failures = await Promise.all(
+      this.#core.receivers().map((to) => calls.call(to, nothing, options).catch((error: unknown) => error)),
+    );
+    this.#isChecking = false;
+    // The broadcasts behind this one start in a later microtask.
+    queueMicrotask(() => this.advance());
+    signal?.throwIfAborted();
+    if (this.#closedBy) throw this.#closedBy;
+    const refusal = failures.find((failure) => limitOf(failure) !== undefined) as EngramError | undefined;
+    if (!refusal) return this.#append(topic, bytes);
+    const { code, message, hint, details } = refusal;
+    throw new EngramError(code, message.replace('a request', 'a broadcast'), { hint, details });
   }
 
   #refusal(topic: string, { length }: Uint8Array): EngramError | undefined {
-    const { phase, options } = this.#parts.membership;
+    const { phase, options, peers } = this.#parts.membership;
     if (phase !== 'joined') return notJoined(phase);
     if (this.#core.isSeekingSuccessor) return notJoined('leaving');
     if (!isTopic(topic)) return new EngramError('invalid_argument', `a topic has 1 to ${topicBytesMax} bytes of UTF-8`);
     if (length <= options.broadcastBytesMax) return undefined;
     const bytesMax = Math.min(Math.max(options.messageBytesMax, options.broadcastBytesMax), storableBytesMax);
     if (length > bytesMax) return new EngramError('payload_too_large', tooLarge('a broadcast', length, bytesMax));
+    const limitedBy = peers.tooSmallFor(length);
+    if (limitedBy !== undefined) {
+      const excess = { limitedBy, bytes: length, bytesMax: payloadBytesMax(peers.of(limitedBy)), isTold: true };
+      const { code, message, hint, details } = tooLargeFor('a broadcast', excess);
+      return new EngramError(code, message, { hint: hint!, details: { ...details, member: limitedBy } });
+    }
     const member = this.#core.gossipingMember;
     if (member === undefined) return undefined;
     return new EngramError('payload_too_large', tooLarge('a broadcast', length, options.broadcastBytesMax), {
@@ -167,6 +209,8 @@ export class BroadcastDriver {
           this.#dispatch({ kind: 'update-finished', id: effect.id, ...response }),
         );
         return;
+      case 'withheld':
+        return this.#parts.onWithheld(effect);
       case 'deliver':
         this.#accepted = effect;
         return;
@@ -193,12 +237,21 @@ export class BroadcastDriver {
   async #sendUpdate(to: NodeId, segments: readonly Segment[]): Promise<UpdateResponse> {
     const { membership, calls, older } = this.#parts;
     const member = membership.member(to);
-    const options = { topic: updateTopic, timeoutMs: membership.options.streamTimeoutMs, signal: undefined };
-    const response = await calls
-      .call(to, encodeUpdate(segments), options)
-      .then(decodeResponse, (error: EngramError) => ({ result: resultOf(error), isRefused: calls.isRefusal(error) }));
+    const update = encodeUpdate(segments);
+    const checkedBytes = update.length - updateOverheadBytes;
+    const options = {
+      topic: updateTopic,
+      timeoutMs: membership.options.streamTimeoutMs,
+      signal: undefined,
+      checkedBytes,
+    };
+    const response = await calls.call(to, update, options).then(decodeResponse, (error: EngramError) => ({
+      result: older.has(to) ? ('failed' as const) : resultOf(error),
+      isRefused: calls.isRefusal(error),
+      limit: limitOf(error),
+    }));
     if (member && response.result === 'unreadable') older.refuse(member);
-    return response;
+    return { ...response, hasTerms: membership.peers.of(to) !== undefined };
   }
 
   #dispatch(event: BroadcastCoreEvent): void {
@@ -220,4 +273,11 @@ function resultOf({ code }: EngramError): UpdateResult {
   // A program that drives the membership core itself takes no requests.
   if (code === 'precondition_failed') return 'gossip';
   return code === 'route_not_found' ? 'unreadable' : 'failed';
+}
+
+/** The limit of another member that a call has exceeded, if it has failed for that reason. */
+function limitOf(failure: unknown): Limit | undefined {
+  if (!(failure instanceof EngramError) || failure.code !== 'payload_too_large') return undefined;
+  const { limitedBy, bytesMax } = failure.details as Partial<Limit>;
+  return limitedBy === undefined || bytesMax === undefined ? undefined : { limitedBy, bytesMax };
 }

@@ -3,7 +3,7 @@ import { alive } from '../../../test/call-fixtures.js';
 import { addressOf, claim, cluster, clusterHeader, CoreHarness, identity } from '../../../test/swim-fixtures.js';
 import { bucketCount } from '../../core/membership/digest.js';
 import { resolveSwimOptions } from '../../core/options.js';
-import { encodeOpening } from '../../core/requests/hello.js';
+import { encodeOpening, ownOpening } from '../../core/requests/hello.js';
 import { encodePacket } from '../../core/transport/codec.js';
 import { OlderMembers } from './older-members.js';
 
@@ -69,7 +69,8 @@ test('no frame of this release causes a refusal, although an opening has the sho
   ];
   const frames = effects.flat().filter(({ kind }) => kind === 'send-stream' || kind === 'open-stream');
   for (const { bytes } of frames) older.seeFrame(bytes);
+  const context = { header, membership: b.core };
   for (const kind of ['hello', 'callback', 'tunnel'])
-    older.seeFrame(encodeOpening({ header, membership: b.core }, kind, 'a'));
+    older.seeFrame(encodeOpening(context, ownOpening(context, kind, 'a'), true));
   expect([frames.length, refused]).toEqual([3, []]);
 });

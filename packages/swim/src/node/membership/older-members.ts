@@ -1,7 +1,10 @@
 import { EngramError, type ClusterId, type NodeId } from '@engram/kernel';
+import type { VersionRange } from '@engram/kernel/internal/core';
 import type { Member, MemberChange, SwimCore } from '../../core/index.js';
 import { isReachable } from '../../core/membership/claims.js';
-import { decodePacket, hasShortCount, packetHeader } from '../../core/transport/codec.js';
+import { noCommonVersion } from '../../core/requests/call-errors.js';
+import { decodePacket, packetHeader } from '../../core/transport/codec.js';
+import { hasShortCount } from '../../core/transport/disguises.js';
 
 export interface OlderMemberParts {
   readonly cluster: ClusterId;
@@ -10,16 +13,17 @@ export interface OlderMemberParts {
   readonly onRefused: (member: Member, refusal: EngramError) => void;
 }
 
+type Refused = Member & { readonly versions: VersionRange | undefined };
 type Process = Pick<Member, 'id' | 'generation' | 'address'>;
 
 /**
- * The members of releases before 0.8.0, which get no calls and no broadcasts from this node. No packet names its release,
- * but such a member sends its view with the short count of items, and cannot read an update of broadcasts. They stay in
- * the view: were they dropped, each side would take the other for dead, and go on as a cluster of its own.
+ * The members without a common version, which get no calls and no broadcasts from this node. They stay in the view: were
+ * they dropped, each side would take the other for dead, and go on as a cluster of its own. A release before 0.8.0 tells no
+ * versions, but it sends its view with the short count of items, and cannot read an update of broadcasts.
  */
 export class OlderMembers {
   readonly #parts: OlderMemberParts;
-  readonly #refused = new Map<NodeId, Member>();
+  readonly #refused = new Map<NodeId, Refused>();
 
   constructor(parts: OlderMemberParts) {
     this.#parts = parts;
@@ -30,12 +34,12 @@ export class OlderMembers {
     return refused !== undefined && isSameProcess(refused, this.#parts.core.member(name));
   }
 
-  /** The error of a request or a message to this member. Undefined unless it is older. */
+  /** The error of a request or a message to this member. Undefined unless it is refused. */
   refusalOf(name: NodeId): EngramError | undefined {
     return this.has(name) ? refusal(this.#refused.get(name)!) : undefined;
   }
 
-  /** Throws if a running member is older. */
+  /** Throws if a running member is refused. */
   check(): void {
     for (const [name, member] of this.#refused) if (this.has(name)) throw refusal(member);
   }
@@ -45,7 +49,7 @@ export class OlderMembers {
     if (!hasShortCount(bytes)) return;
     const { cluster, core } = this.#parts;
     const outcome = decodePacket(bytes, packetHeader(cluster, core.clusterId), 'stream', core.options);
-    if (outcome.kind !== 'packet') return;
+    if (outcome.kind !== 'packet' || outcome.packet.terms) return;
     const { from, messages } = outcome.packet;
     // A view comes with its sender's own claim. The opening of a connection has the short count too, but no claim.
     for (const message of messages) {
@@ -55,11 +59,12 @@ export class OlderMembers {
   }
 
   /** Has no effect unless this process is the running member of its name. */
-  refuse(older: Process): void {
+  refuse(older: Process, versions?: VersionRange): void {
     const member = this.#parts.core.member(older.id);
     if (!member || !isSameProcess(older, member) || this.has(member.id)) return;
-    this.#refused.set(member.id, member);
-    this.#parts.onRefused(member, refusal(member));
+    const refused = { ...member, versions };
+    this.#refused.set(member.id, refused);
+    this.#parts.onRefused(member, refusal(refused));
   }
 
   memberChanged({ kind, member }: MemberChange): void {
@@ -73,7 +78,8 @@ function isSameProcess({ generation, address }: Process, now: Member | undefined
   return now !== undefined && isReachable(now) && now.generation === generation && now.address === address;
 }
 
-function refusal({ id, address }: Member): EngramError {
+function refusal({ id, address, versions }: Refused): EngramError {
+  if (versions) return noCommonVersion({ id, address, versions });
   return new EngramError(
     'precondition_failed',
     `${id} at ${address} runs a release of @engram/swim before 0.8.0, and this release works only beside 0.9.0 and later`,

@@ -1,6 +1,7 @@
 import { after, EngramError, type Clock, type ClusterId, type Random } from '@engram/kernel';
 import type { Address, RequestId, SwimCore, SwimEffect, SwimEvent } from '../../core/index.js';
 import { seedsPerJoin } from '../../core/membership/seed-contacts.js';
+import { noCommonVersion } from '../../core/requests/call-errors.js';
 import { sourceName, type FailedSeed, type ResolvedSeeds, type Seeds, type SeedProgress } from './seeds.js';
 import type { Joined } from '../swim-node.js';
 
@@ -147,6 +148,8 @@ export class SeedDriver {
     const contacted = [...findings.contacted];
     const failed = [...findings.failed].map(([seed, reason]) => ({ seed, reason }));
     if (contacted.length > 0 || !isAlone() || mayBeFirst(findings, isStrict)) return { contacted, failed };
+    const { lastStranger } = core.peers;
+    if (lastStranger && failed.some(({ reason }) => reason === 'other-version')) throw noCommonVersion(lastStranger);
     throw new EngramError(
       'unavailable',
       `${core.self().id} joined ${cluster} alone, because no seed responded: ${failed.map(({ seed, reason }) => `${seed} (${reason})`).join(', ')}`,

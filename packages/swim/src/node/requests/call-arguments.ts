@@ -17,6 +17,8 @@ export interface CallOptions {
   readonly signal: AbortSignal | undefined;
   /** The call alone is no reason to keep its connection. */
   readonly isRare?: boolean;
+  /** The size that the member must take. @default the length of the payload */
+  readonly checkedBytes?: number;
 }
 
 export interface SendOptions extends Waiting {

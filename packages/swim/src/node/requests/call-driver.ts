@@ -1,4 +1,5 @@
 import { after, Driver, EngramError, unreachable, type Clock, type NodeId } from '@engram/kernel';
+import type { VersionRange } from '@engram/kernel/internal/core';
 import { printable } from '@engram/kernel/internal/node';
 import { firstCallStream, type CallSettings } from '../../core/requests/call-context.js';
 import { CallCore } from '../../core/requests/call-core.js';
@@ -26,6 +27,7 @@ export interface CallParts extends CallSettings {
   readonly onProbeWanted: (name: NodeId) => void;
   readonly onRestartSeen: (name: NodeId) => void;
   readonly onRouteChanged: (name: NodeId, hasRoute: boolean) => void;
+  readonly onStranger: (member: Member, versions: VersionRange) => void;
   readonly onPortBlocked: (member: Member, protocols: readonly Protocol[]) => void;
   readonly onRejected: (reason: Rejection, from: Address) => void;
   readonly onHandlerError?: ((error: unknown) => void) | undefined;
@@ -91,7 +93,8 @@ export class CallDriver {
     return this.#refused.has(error);
   }
 
-  call(to: NodeId, bytes: Uint8Array, { topic, timeoutMs, signal, isRare }: CallOptions): Promise<Uint8Array> {
+  call(to: NodeId, bytes: Uint8Array, options: CallOptions): Promise<Uint8Array> {
+    const { topic, timeoutMs, signal, isRare, checkedBytes } = options;
     const refusal = this.#parts.refusalOf(to);
     if (refusal) return Promise.reject(refusal);
     return new Promise((resolve, reject) => {
@@ -103,7 +106,7 @@ export class CallDriver {
           this.#dispatch({ kind: 'cancel', call });
         });
       this.#pending.set(call, { to, signal, resolve, reject, unwatch });
-      this.#dispatch({ kind: 'call', call, to, topic, bytes, timeoutMs, isRare });
+      this.#dispatch({ kind: 'call', call, to, topic, bytes, timeoutMs, isRare, checkedBytes });
     });
   }
 
@@ -125,7 +128,7 @@ export class CallDriver {
       this.#dispatch({ kind: 'stream-received', stream, bytes });
       return true;
     }
-    // The membership core would respond to an opening with an ack, as to any ping.
+    // The membership core would respond to an opening with an ack.
     const opening = stream < 0 && this.#isTakingPart && this.#core.openingOf(bytes);
     if (!opening) return false;
     this.#accepted.add(stream);
@@ -235,6 +238,8 @@ export class CallDriver {
         return this.#parts.onRestartSeen(effect.name);
       case 'route-changed':
         return this.#parts.onRouteChanged(effect.name, effect.hasRoute);
+      case 'stranger-seen':
+        return this.#parts.onStranger(effect.member, effect.versions);
       case 'port-blocked':
         return this.#parts.onPortBlocked(effect.member, effect.protocols);
       case 'call-answered':
@@ -269,7 +274,7 @@ export class CallDriver {
   }
 
   #failureOf({ error, errorParts, mayHaveRun }: CallFailed, member: NodeId): EngramError {
-    const details = { member, mayHaveRun };
+    const details = { ...error.details, member, mayHaveRun };
     const thrown = errorParts && decodeErrorParts(errorParts);
     if (!thrown) return errorOf(error, details);
     // The handler may have passed on the error of a request of its own. `details` are about this request.
@@ -280,7 +285,7 @@ export class CallDriver {
     if (to !== undefined) return this.#parts.sockets.open(stream, to, hello);
     const self = this.#parts.membership.self();
     this.#local.add(stream).add(-stream);
-    const opening = { kind: 'hello', from: self, target: self.id, token: 0 } as const;
+    const opening = { kind: 'hello', from: self, target: self.id, token: 0, readsTerms: true } as const;
     this.#locally({ kind: 'stream-opened', stream: -stream, from: self.address, opening });
   }
 

@@ -50,8 +50,8 @@ export interface SwimRequests<M = unknown> {
    *
    * Rejects with `unavailable` if the member is not alive, or dies, leaves or restarts meanwhile; `deadline_exceeded`
    * after `timeoutMs`; `route_not_found` if it has no handler; `payload_too_large` if the request or the answer exceeds
-   * `messageBytesMax`; `overloaded` if too many requests wait already; and `precondition_failed` if the member runs a release
-   * before 0.8.0. If the handler throws an `EngramError`, it rejects with its code, and after any other error with `internal`.
+   * the limit of either side; `overloaded` if too many requests wait already; and `precondition_failed` if the member has no
+   * version in common with this node. If the handler throws an `EngramError`, it rejects with its code, and after any other error with `internal`.
    */
   request(member: string | { readonly name: string }, bytes: Payload, options?: RequestOptions): Promise<Uint8Array>;
 

@@ -21,7 +21,7 @@ const meanings: Partial<Record<RejectionReason, string>> = {
   'other-cluster': 'The sender belongs to another cluster. Check the cluster names and the seeds of both.',
   'other-cluster-id':
     'The sender belongs to another cluster of the same name. Give one of them another name, or check the seeds of both.',
-  'other-version': 'The sender speaks another version of the protocol.',
+  'other-version': 'The sender has no version of the protocol in common with this node.',
   'seal-version': 'The sender encrypts with another version of the protocol.',
   'unknown-key': 'The sender uses a key that is not in the keyring of this node.',
   'not-authentic': 'The packet was changed on its way, replayed on another stream, or made without the key.',
