@@ -299,8 +299,7 @@ export class Stores {
       const draft = JSON.parse(store.json) as Partial<WireMemory> & { readonly key?: string };
       const keyed = store.name === 'key' && { metadata: { 'engram.key': draft.key, ...draft.metadata } };
       const defaults = { tags: [], confidence: defaultConfidence, when: result.stored_at };
-      // In Node.js 20, a spread that adds fields takes longer than all the rest of a call.
-      store.end(memoryOf(Object.assign(defaults, draft, keyed, result) as WireMemory));
+      store.end(memoryOf({ ...defaults, ...draft, ...keyed, ...result } as WireMemory));
     }
     // Only a request of its own returns the memory that another call has stored, or an error that does not speak of the batch.
     else this.#sendAlone(store, error);

@@ -18,7 +18,7 @@ const isTimer = (resource: string): boolean => resource === 'Timeout' || resourc
 export function registerProcessMetrics(registry: Registry): void {
   // The longest interval turns the sampler of the event loop off. `EventLoopLag` replaces its gauges.
   collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: 2 ** 31 - 1 });
-  // prom-client lists the objects of handles, which aborts Node.js 20 if one of them was just collected. Their names are safe.
+  // prom-client counts these with `process._getActiveHandles()` and `_getActiveRequests()`, which are deprecated (DEP0161).
   countResources(registry, 'handles', (resources) =>
     resources.filter((each) => !isRequest(each) && !isTimer(each)).map((each) => handleTypes[each] ?? each),
   );

@@ -167,8 +167,7 @@ export const partitionsMax = 65_536;
 /** Returns the cluster map that a state of the register contains. */
 export function clusterMapOf(state: RegisterState<MapContent>): ClusterMap {
   const { value, version, voters } = state;
-  // On Node.js 20, adding fields to a spread gives each map a hidden class of its own, which deoptimizes every reader.
-  return Object.assign({}, value, { version, partitions: value.table.length, voters });
+  return { ...value, version, partitions: value.table.length, voters };
 }
 
 /** Returns the part of a map that is stored as the value of the register. */

@@ -11,6 +11,5 @@ export const atOnce: WritePace = { hasTime: () => false };
 export function inTimeFor<Options extends WritePace>(caller: { remainingMs(): number }, options: Options): Options {
   const reserveMs = caller.remainingMs() / 2;
   if (reserveMs === Infinity) return options;
-  // After a spread, V8 would make a new hidden class for each object.
-  return Object.assign({}, options, { hasTime: () => caller.remainingMs() > reserveMs });
+  return { ...options, hasTime: () => caller.remainingMs() > reserveMs };
 }

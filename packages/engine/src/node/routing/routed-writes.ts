@@ -68,8 +68,7 @@ function asRetry({ parts: { router } }: RequestContext, options: WriteOptions, b
  */
 function repeatableDraft(context: RequestContext, draft: MemoryDraft, { idempotencyKey }: WriteOptions): MemoryDraft {
   if (draft.id !== undefined || idempotencyKey !== undefined || hasKey(draft)) return draft;
-  // After a spread, V8 makes a new hidden class for each object, and every later read of it misses the inline cache.
-  return Object.assign({}, draft, { id: context.parts.engine.newMemoryId() });
+  return { ...draft, id: context.parts.engine.newMemoryId() };
 }
 
 /** For a memory that got its id here: only an earlier attempt of the same request can have stored it. */

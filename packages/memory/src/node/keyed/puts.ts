@@ -48,14 +48,14 @@ export const keyOf = ({ metadata }: WithMetadata): unknown => metadata?.[metadat
 
 /** @throws EngramError `invalid_argument` for something that is no key */
 export function withKey<Draft extends WithMetadata>(draft: Draft, key: string): Draft {
-  return Object.assign({}, draft, { metadata: metadataWithKey(draft, key) });
+  return { ...draft, metadata: metadataWithKey(draft, key) };
 }
 
 /** For a draft that the caller may change. Throws like `withKey`. */
 export function metadataWithKey({ metadata = {} }: WithMetadata, key: string): NonNullable<Memory['metadata']> {
   checkKey(key);
   if (!isPlainObject(metadata)) throw invalid('metadata', 'must be a plain object', 'Pass one, or leave it out.');
-  // A field that is added after a spread gives each object a hidden class of its own.
+  // The key is the first field, and no field of the caller replaces it.
   const keyed = { [metadataKeys.key]: key, ...metadata };
   keyed[metadataKeys.key] = key;
   return keyed;

@@ -57,7 +57,6 @@ export class BestHits {
     let confidence = 0;
     for (const { space, hit, memory } of this.#ranked) {
       confidence = Math.max(confidence, hit.confidence);
-      // In Node.js 20, a literal that begins with a spread and adds a key gets a hidden class of its own each time.
       if (typeof memory === 'object') hits.push({ memory, ...hit });
       else if (memory === 'too-large') tooLarge.push({ space, ...hit });
     }
