@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import type { RunningServer } from '../src/server.js';
 import type { LocalAccess } from '@engram/api/access/local-access';
-import type { Role } from '@engram/api/access/roles';
+import type { Role } from '@engram/contract/roles';
 import { quickFetch } from '@engram/api/test/quick-tier';
 
 export const running: RunningServer[] = [];

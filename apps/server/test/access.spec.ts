@@ -12,7 +12,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 
 import { resolveConfig } from '@engram/cli/config';
 import { startServer, type RunningServer } from '../src/server.js';
 import { Access, apiKeyOf, forNodes, outdatedAfterMs, storedKey, type ApiKey, type AuditLog } from '@engram/api/access';
-import { roleNames, roles, type Role } from '@engram/api/access/roles';
+import { roleNames, roles, type Role } from '@engram/contract/roles';
 import { permissionOf } from '@engram/api/http';
 import { hashOfSecret, newSecretKey } from '@engram/api/access/secret-key';
 import { running, localAccess, type Answer, ask, create } from './access-fixtures.js';

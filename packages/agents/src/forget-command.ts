@@ -1,4 +1,4 @@
-import type { RemoteOptions } from '@engram/common/remote-options';
+import type { RemoteOptions } from '@engram/terminal/remote-options';
 
 export type Place = RemoteOptions & { readonly space?: string };
 

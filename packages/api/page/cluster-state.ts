@@ -1,7 +1,7 @@
 /** The cluster as the node that answers sees it, for the picture and the list. */
 import type { ClusterEvent, EngramError } from '@engram/client';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { Wire } from '../src/http/types.js';
+import type { Wire } from '@engram/contract/wire';
 import { errorOf } from './errors.js';
 import { ask, memory } from './node.js';
 

@@ -1,5 +1,5 @@
 /** The cluster: a picture, what happens, and each node in words. */
-import type { Wire } from '../src/http/types.js';
+import type { Wire } from '@engram/contract/wire';
 import { readCluster, useNews, type Cluster as State, type ClusterNode, type News } from './cluster-state.js';
 import { counted, Problem, Shown } from './common.js';
 import { sentence } from './errors.js';

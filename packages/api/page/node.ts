@@ -1,6 +1,6 @@
 /** The node that served this page, and the key with which it is asked. */
 import { EngramClient, EngramError, type EngramClientOptions } from '@engram/client';
-import type { Wire } from '../src/http/types.js';
+import type { Wire } from '@engram/contract/wire';
 import { withView } from '@engram/agents/owners';
 import { rememberOnce, type RememberOnce } from '@engram/agents/remember-once';
 import type { MemoryReads } from '@engram/agents/repeats/search';

@@ -3,7 +3,7 @@ import { EngramError, type Memory } from '@engram/client';
 import { metadataKeys, pinnedTag } from '@engram/memory/internal/choices';
 import { expiryOf } from '@engram/memory/internal/core';
 import { inheritedMetadata } from '@engram/agents/corrections';
-import type { Wire } from '../src/http/types.js';
+import type { Wire } from '@engram/contract/wire';
 import { optOutPrefix } from '@engram/agents/opt-outs';
 import { factsOf, nextGenerationOf, originKeys, unpinnedIdOf } from '@engram/agents/origins';
 import type { Target } from '@engram/agents/present-version';

@@ -5,7 +5,7 @@ import { expiryOf } from '@engram/memory/internal/core';
 import { inheritedMetadata } from '@engram/agents/corrections';
 import { correctPresentVersion, type Correction } from '@engram/agents/present-version';
 import type { Copy } from '@engram/agents/repeats/copies';
-import type { Wire } from '../src/http/types.js';
+import type { Wire } from '@engram/contract/wire';
 import { ask, readsOf, remember } from './node.js';
 
 /** What a user has changed. The rest is taken from the present version. */

@@ -1,6 +1,6 @@
 /** A command line environment for tests, which records the output. */
 import { EventEmitter } from 'node:events';
-import { Interrupted } from '@engram/common/terminal';
+import { Interrupted } from '@engram/terminal';
 import type { Cli } from '../src/commands/cli.js';
 import { projectsCommand } from '../src/commands/agents/projects.js';
 import { remindCommand } from '../src/commands/agents/remind.js';

@@ -1,7 +1,7 @@
 /** What Git knows about the files of a tree. Names are those of `notes-tree.ts`. */
 import { execFile } from 'node:child_process';
 import { dirname } from 'node:path';
-import type { Terminal } from '@engram/common/terminal';
+import type { Terminal } from '@engram/terminal';
 import { digest } from '@engram/common/digest';
 
 const waitMsMax = 20_000;

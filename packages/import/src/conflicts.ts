@@ -1,8 +1,8 @@
 /** A line whose id is taken may be stored already, by an earlier release or by an import from another place. */
 import { EngramError } from '@engram/kernel';
 import { inBatches } from '@engram/common/in-batches';
-import type { Terminal } from '@engram/common/terminal';
-import type { ApiClient, BatchLine } from '@engram/api/client/api-client';
+import type { Terminal } from '@engram/terminal';
+import type { ApiClient, BatchLine } from '@engram/contract/client/api-client';
 import { lineOf, type Line } from './chunks.js';
 import { hasTimes, withTimes } from './draft-times.js';
 import { isObject, type Fields } from './entries.js';

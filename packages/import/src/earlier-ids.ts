@@ -1,6 +1,6 @@
 /** Finds the memories that an earlier import has stored under another id than the one that they would get now. */
 import { originKeys } from '@engram/agents/origins';
-import type { ApiClient } from '@engram/api/client/api-client';
+import type { ApiClient } from '@engram/contract/client/api-client';
 import type { Draft } from './entries.js';
 import { mem0IdOf, recordIdOf, withoutRecorded } from './ids.js';
 import { dataMark } from './machine-data.js';

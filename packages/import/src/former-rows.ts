@@ -4,10 +4,10 @@
  */
 import { EngramError } from '@engram/kernel';
 import { expiryOf, type Memory } from '@engram/memory/internal/core';
-import type { Wire } from '@engram/api/http/types';
+import type { Wire } from '@engram/contract/wire';
 import { inBatches } from '@engram/common/in-batches';
-import type { Terminal } from '@engram/common/terminal';
-import type { ApiClient } from '@engram/api/client/api-client';
+import type { Terminal } from '@engram/terminal';
+import type { ApiClient } from '@engram/contract/client/api-client';
 import { lineOf, type Chunk, type Line } from './chunks.js';
 import { fingerprintOf, isSame, type Body } from './dry-run.js';
 import { lastingEffectsOf } from './effects.js';

@@ -1,8 +1,8 @@
 /** Shows how far an import is, also while a chunk is under way. With a model, one chunk takes minutes. */
-import type { Terminal } from '@engram/common/terminal';
-import type { ApiClient } from '@engram/api/client/api-client';
-import { Progress } from '@engram/common/progress';
-import { readableBytes } from '@engram/common/tables';
+import type { Terminal } from '@engram/terminal';
+import type { ApiClient } from '@engram/contract/client/api-client';
+import { Progress } from '@engram/terminal/progress';
+import { readableBytes } from '@engram/terminal/tables';
 import type { Input } from './input.js';
 import type { Report } from './report.js';
 import type { Sender } from './send.js';

@@ -1,6 +1,6 @@
 import { EngramError, parseDuration } from '@engram/kernel';
 import { expiryOf, pinnedTag, type Memory } from '@engram/memory/internal/core';
-import type { ApiClient } from '@engram/api/client/api-client';
+import type { ApiClient } from '@engram/contract/client/api-client';
 import type { Draft } from './entries.js';
 
 /** Whether a memory of another product would be forgotten as soon as it is stored. */

@@ -2,7 +2,7 @@
 import { EngramError } from '@engram/kernel';
 import { forgetCommandFor } from '@engram/agents/forget-command';
 import { originKeys } from '@engram/agents/origins';
-import type { ApiClient } from '@engram/api/client/api-client';
+import type { ApiClient } from '@engram/contract/client/api-client';
 import { counted, firstOf } from '@engram/common/missing';
 import type { Line } from './chunks.js';
 import { remark, type Remark } from './entries.js';

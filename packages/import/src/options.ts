@@ -1,4 +1,4 @@
-import type { RemoteOptions } from '@engram/common/remote-options';
+import type { RemoteOptions } from '@engram/terminal/remote-options';
 
 export const importForms = ['engram', 'server-memory', 'mem0', 'markdown', 'csv', 'transcript'] as const;
 

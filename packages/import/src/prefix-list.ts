@@ -1,6 +1,6 @@
 import { EngramError } from '@engram/kernel';
-import type { Wire } from '@engram/api/http/types';
-import type { ApiClient } from '@engram/api/client/api-client';
+import type { Wire } from '@engram/contract/wire';
+import type { ApiClient } from '@engram/contract/client/api-client';
 
 export interface PrefixRange {
   readonly space: string;

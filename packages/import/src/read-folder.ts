@@ -7,7 +7,7 @@ import { dirname, extname, sep } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { UsageError } from '@engram/common/usage-error';
 import { repositoryOf, type Repository } from '@engram/agents/projects/project';
-import type { Terminal } from '@engram/common/terminal';
+import type { Terminal } from '@engram/terminal';
 import { Checkout } from './checkout.js';
 import { markedEncodingOf } from './decoder.js';
 import { failure, remark, type Entry } from './entries.js';

@@ -1,10 +1,10 @@
 /** Counts what became of each memory, and prints failures, remarks and the summary. */
 import { findSecrets } from '@engram/agents/secrets';
-import type { BatchLine } from '@engram/api/client/api-client';
-import { exitCodes, jsonText, print, type Terminal } from '@engram/common/terminal';
+import type { BatchLine } from '@engram/contract/client/api-client';
+import { exitCodes, jsonText, print, type Terminal } from '@engram/terminal';
 import type { ImportForm, ImportOptions } from './options.js';
 import { counted, firstOf } from '@engram/common/missing';
-import { oneLine } from '@engram/common/tables';
+import { oneLine } from '@engram/terminal/tables';
 import type { Chunk, Line } from './chunks.js';
 import { failure, keyIn, remark, type Failure, type Remark } from './entries.js';
 

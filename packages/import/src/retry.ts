@@ -1,7 +1,7 @@
 import { EngramError, errorCodes, type ErrorCode } from '@engram/kernel';
 import pRetry from 'p-retry';
-import type { Terminal } from '@engram/common/terminal';
-import type { WireError } from '@engram/api/client/api-client';
+import type { Terminal } from '@engram/terminal';
+import type { WireError } from '@engram/contract/client/api-client';
 
 const pauseMsMax = 5_000;
 const askedMsMax = 10_000;

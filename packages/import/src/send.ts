@@ -1,6 +1,6 @@
 import { EngramError } from '@engram/kernel';
-import type { ApiClient, BatchLine } from '@engram/api/client/api-client';
-import type { Terminal } from '@engram/common/terminal';
+import type { ApiClient, BatchLine } from '@engram/contract/client/api-client';
+import type { Terminal } from '@engram/terminal';
 import type { Line } from './chunks.js';
 import { mayHaveStored, retryableError, withRetries } from './retry.js';
 

@@ -4,10 +4,10 @@
  */
 import { EngramError } from '@engram/kernel';
 import { metadataKeys } from '@engram/memory/internal/choices';
-import type { Wire } from '@engram/api/http/types';
+import type { Wire } from '@engram/contract/wire';
 import { isStandIn, originKeys, standInSuffix } from '@engram/agents/origins';
-import type { Terminal } from '@engram/common/terminal';
-import type { ApiClient } from '@engram/api/client/api-client';
+import type { Terminal } from '@engram/terminal';
+import type { ApiClient } from '@engram/contract/client/api-client';
 import { withRetries } from './retry.js';
 import type { StoredNote } from './stored-notes.js';
 import { isAbsent } from './tombstones.js';

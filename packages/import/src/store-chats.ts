@@ -4,12 +4,12 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { EngramError } from '@engram/kernel';
-import type { Wire } from '@engram/api/http/types';
+import type { Wire } from '@engram/contract/wire';
 import { inBatches } from '@engram/common/in-batches';
 import { covers, marksOfMemory, marksOfProject } from '@engram/agents/opt-outs';
 import { factsOf, filePrefixIn, originKeys } from '@engram/agents/origins';
-import { optOutsOf } from '@engram/api/client/node-search';
-import type { BatchLine } from '@engram/api/client/api-client';
+import { optOutsOf } from '@engram/contract/client/node-search';
+import type { BatchLine } from '@engram/contract/client/api-client';
 import { forgetCommandFor } from '@engram/agents/forget-command';
 import { WaitingCopies, type Copy } from './chat-copies.js';
 import { NamedRemarks } from './chat-remarks.js';

@@ -1,6 +1,6 @@
 /** Sends an input to a node, chunk by chunk. A dry run takes the same path, so that it counts the same. */
-import type { ApiClient, BatchLine } from '@engram/api/client/api-client';
-import type { Terminal } from '@engram/common/terminal';
+import type { ApiClient, BatchLine } from '@engram/contract/client/api-client';
+import type { Terminal } from '@engram/terminal';
 import { marksOfPlace } from '@engram/agents/projects/place-marks';
 import { announced } from './announced.js';
 import { nothingToStore, type ImportForm, type ImportOptions } from './options.js';

@@ -12,9 +12,9 @@ import {
   updates,
   versionZero,
 } from '@engram/memory/internal/node';
-import type { Wire } from '@engram/api/http/types';
-import type { Terminal } from '@engram/common/terminal';
-import type { ApiClient, BatchLine, SystemStatus } from '@engram/api/client/api-client';
+import type { Wire } from '@engram/contract/wire';
+import type { Terminal } from '@engram/terminal';
+import type { ApiClient, BatchLine, SystemStatus } from '@engram/contract/client/api-client';
 import type { Line } from './chunks.js';
 import { checkLine, fingerprintOf, isSame, type Body, type DryRun, type Fingerprint } from './dry-run.js';
 import { keyIn } from './entries.js';

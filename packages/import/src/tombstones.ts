@@ -6,8 +6,8 @@
 import { EngramError } from '@engram/kernel';
 import { metadataKeys } from '@engram/memory/internal/choices';
 import { inBatches } from '@engram/common/in-batches';
-import type { ApiClient, BatchLine } from '@engram/api/client/api-client';
-import type { Terminal } from '@engram/common/terminal';
+import type { ApiClient, BatchLine } from '@engram/contract/client/api-client';
+import type { Terminal } from '@engram/terminal';
 import type { Line } from './chunks.js';
 import { withGeneration } from './ids.js';
 import { withRetries } from './retry.js';

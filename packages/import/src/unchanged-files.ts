@@ -8,9 +8,9 @@ import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { EngramError, Random, UlidFactory } from '@engram/kernel';
 import { version } from '@engram/common/version';
-import type { ApiClient } from '@engram/api/client/api-client';
-import type { Terminal } from '@engram/common/terminal';
-import { homeOf } from '@engram/common/home-paths';
+import type { ApiClient } from '@engram/contract/client/api-client';
+import type { Terminal } from '@engram/terminal';
+import { homeOf } from '@engram/terminal/home-paths';
 import { digest } from '@engram/common/digest';
 import type { NotesTree } from './notes-tree.js';
 

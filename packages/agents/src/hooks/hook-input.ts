@@ -1,5 +1,5 @@
 /** What a client sends to a hook on standard input. */
-import type { Terminal } from '@engram/common/terminal';
+import type { Terminal } from '@engram/terminal';
 
 export interface HookInput {
   readonly prompt?: string | undefined;

@@ -4,7 +4,7 @@ import { metadataKeys } from '@engram/memory/internal/choices';
 import { isOfChat, originKeys, type Project } from '../origins.js';
 import { firstMention, relationOf, statementOf } from '../repeats/index.js';
 import { maskedPart } from '../secrets/index.js';
-import { oneLine } from '@engram/common/tables';
+import { oneLine } from '@engram/terminal/tables';
 import { isPinned, listedMax, type Note, type SessionNotes } from './project-notes.js';
 import { dayMs, formatIn, localZone, utc } from '@engram/common/zones';
 

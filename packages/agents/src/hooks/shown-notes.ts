@@ -4,8 +4,8 @@ import { appendFile, mkdir, readdir, readFile, rm, stat } from 'node:fs/promises
 import { dirname, join } from 'node:path';
 import type { Project } from '../origins.js';
 import { textKey, type Copy } from '../repeats/index.js';
-import type { Terminal } from '@engram/common/terminal';
-import { cacheDirectory } from '@engram/common/home-paths';
+import type { Terminal } from '@engram/terminal';
+import { cacheDirectory } from '@engram/terminal/home-paths';
 
 /** Claude Code keeps a conversation this long. */
 const keptMs = 30 * 86_400_000;

@@ -4,8 +4,8 @@
  */
 import { marksOfMemory } from '../opt-outs.js';
 import { originKeys, personal, projectMetadata } from '../origins.js';
-import type { Terminal } from '@engram/common/terminal';
-import { homeOf } from '@engram/common/home-paths';
+import type { Terminal } from '@engram/terminal';
+import { homeOf } from '@engram/terminal/home-paths';
 import { directoryOfClient, projectOf } from './project.js';
 
 type Metadata = Readonly<Record<string, unknown>>;

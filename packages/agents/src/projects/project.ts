@@ -5,10 +5,10 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { marksOfProject } from '../opt-outs.js';
 import { personal, type Clone, type Project } from '../origins.js';
-import type { Terminal } from '@engram/common/terminal';
+import type { Terminal } from '@engram/terminal';
 import { openRecord, type CheckoutPlace } from './checkout-record.js';
 import { addressOf, expanded, remoteIn } from './git-remote.js';
-import { homeOf } from '@engram/common/home-paths';
+import { homeOf } from '@engram/terminal/home-paths';
 
 export interface Repository extends Project {
   readonly earlierIds: readonly string[];

@@ -1,4 +1,4 @@
-import { print, type Terminal } from '@engram/common/terminal';
+import { print, type Terminal } from '@engram/terminal';
 import type { Questions } from './questions.js';
 
 const offers = {

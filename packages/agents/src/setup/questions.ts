@@ -1,6 +1,6 @@
 import { createInterface, type Interface } from 'node:readline';
 import { Readable } from 'node:stream';
-import type { Terminal } from '@engram/common/terminal';
+import type { Terminal } from '@engram/terminal';
 
 /** Yes-or-no questions on standard error. They share one reader, so that no answer is lost between them. */
 export class Questions {

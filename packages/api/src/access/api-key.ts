@@ -1,5 +1,5 @@
 import { EngramError } from '@engram/kernel';
-import { roleNames, type Role } from './roles.js';
+import { roleNames, type Role } from '@engram/contract/roles';
 import type { SpacePattern } from './space-pattern.js';
 
 /** What the cluster knows of a key. The secret itself is known to its owner only. */

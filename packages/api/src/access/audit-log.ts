@@ -18,7 +18,7 @@ import {
 } from '@engram/kernel/internal/node';
 import type { LogFile } from '@engram/replication';
 import { createWhole, nodeFileSystem, writeFully } from '@engram/replication/internal/node';
-import type { Permission } from './roles.js';
+import type { Permission } from '@engram/contract/roles';
 
 /** One action of a client. It never contains memories, cues or secrets. */
 export interface AuditAction {

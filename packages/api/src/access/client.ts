@@ -1,5 +1,5 @@
 import { EngramError, type SpaceId } from '@engram/kernel';
-import { permissions, roleNames, roles, rolesWith, type Permission, type Role } from './roles.js';
+import { permissions, roleNames, roles, rolesWith, type Permission, type Role } from '@engram/contract/roles';
 import { namesSpace, type SpacePattern } from './space-pattern.js';
 
 /** Who sent a request, and what the key allows. */

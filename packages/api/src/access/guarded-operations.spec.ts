@@ -5,7 +5,7 @@ import { bareNode, type BareNode } from '../../test/http-node.js';
 import type { AuditLog } from './audit-log.js';
 import { Client } from './client.js';
 import { GuardedOperations, type Audit } from './guarded-operations.js';
-import { roleNames, type Role } from './roles.js';
+import { roleNames, type Role } from '@engram/contract/roles';
 import { namesSpace } from './space-pattern.js';
 
 const [mine, theirs] = [parseSpaceId('mine'), parseSpaceId('theirs')];

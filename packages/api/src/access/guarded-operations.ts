@@ -11,7 +11,7 @@ import {
 } from '@engram/engine/internal/node';
 import type { AuditLog } from './audit-log.js';
 import type { Client } from './client.js';
-import type { Permission } from './roles.js';
+import type { Permission } from '@engram/contract/roles';
 
 type Operation<Name extends keyof MemoryOperations> = Extract<MemoryOperations[Name], (...given: never[]) => unknown>;
 type Answer<Name extends keyof MemoryOperations> = ReturnType<Operation<Name>>;

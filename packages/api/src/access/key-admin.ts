@@ -2,7 +2,7 @@
 import { EngramError, parseDuration } from '@engram/kernel';
 import type { ApiKey } from './api-key.js';
 import type { KeyStore } from './key-store.js';
-import { concernsSpaces, type Role } from './roles.js';
+import { concernsSpaces, type Role } from '@engram/contract/roles';
 import { hashOfSecret, newKeyId, newSecretKey, type SecretKey } from './secret-key.js';
 import { parseSpacePattern } from './space-pattern.js';
 

@@ -7,10 +7,11 @@ import type { CallContext, CompleteHandlers } from '@engram/rpc';
 import type { ClusterDefinition, ClusterNode } from '@engram/rpc/internal/node';
 import type { Access } from '../access/access.js';
 import type { AuditAction } from '../access/audit-log.js';
-import type { Permission } from '../access/roles.js';
+import type { Permission } from '@engram/contract/roles';
 import { noClusterAdmin, nodeRolesOf } from '../health/cluster-admin.js';
 import { clusterProblems, clusterWarnings } from '../health/conditions.js';
-import { limitsShownMax, underReplicatedIn } from '../health/node-health.js';
+import { limitsShownMax } from '@engram/contract/schemas/service';
+import { underReplicatedIn } from '../health/node-health.js';
 
 export interface ClusterServiceParts {
   readonly membership: Membership;

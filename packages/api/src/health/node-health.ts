@@ -45,6 +45,3 @@ export function underReplicatedIn(placement: PlacementView): number {
   const map = placement.map();
   return map ? partitionsShortOf(map, countsIn(placement)).length : 0;
 }
-
-/** In a large cluster, one fault shows in many combinations of nodes. */
-export const limitsShownMax = 16;

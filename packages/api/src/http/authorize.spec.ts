@@ -13,7 +13,7 @@ import { FakePlacement } from '../../test/fake-placement.js';
 import { httpNode, type HttpNode } from '../../test/http-node.js';
 import { KeyAdmin } from '../access/key-admin.js';
 import { openAccess, type OpenedAccess } from '../access/open-access.js';
-import { concernsSpaces, permissions, roleNames, rolesWith, type Permission, type Role } from '../access/roles.js';
+import { concernsSpaces, permissions, roleNames, rolesWith, type Permission, type Role } from '@engram/contract/roles';
 import { clusterService } from '../grpc/cluster-service.js';
 import { startGrpcServer } from '../grpc/grpc-server.js';
 import { faultOfMcpOrigin, rejectCrossOrigin } from './cross-origin.js';

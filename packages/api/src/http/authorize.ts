@@ -3,7 +3,7 @@ import type { FastifyRequest, RouteOptions } from 'fastify';
 import type { Access } from '../access/access.js';
 import type { AuditAction } from '../access/audit-log.js';
 import type { Client } from '../access/client.js';
-import type { Permission } from '../access/roles.js';
+import type { Permission } from '@engram/contract/roles';
 import type { HttpServer } from './context.js';
 import { permissionOf } from './resources.js';
 

@@ -4,7 +4,7 @@ import { nextTurn } from '@engram/kernel/internal/node';
 import { errorCodes, type FastifyRequest } from 'fastify';
 import type { Admission } from './admission.js';
 import type { HttpServer } from './context.js';
-import { readJson, readShortJson } from './json-body.js';
+import { readJson, readShortJson } from '@engram/contract/requests/json-body';
 import type { HttpLimits } from './limits.js';
 
 /** Registers the content types of bodies. Any other type is answered with 415 before the body is read. */

@@ -7,7 +7,7 @@ import type { EngramError } from '@engram/kernel';
 import { requestIdHeader } from '@engram/rpc/internal/headers';
 import type { FastifyRequest, RouteOptions } from 'fastify';
 import type { Access } from '../access/access.js';
-import type { Permission } from '../access/roles.js';
+import type { Permission } from '@engram/contract/roles';
 import { mustBeAllowed, operationIdOf } from './authorize.js';
 import type { HttpServer } from './context.js';
 import { faultOfEmbedding, faultOfMcpOrigin } from './cross-origin.js';

@@ -11,7 +11,7 @@ import type {
 } from 'fastify';
 import type { Access } from '../access/access.js';
 import type { KeyAdmin } from '../access/key-admin.js';
-import type { Permission } from '../access/roles.js';
+import type { Permission } from '@engram/contract/roles';
 import type { Membership } from '@engram/cluster/internal/membership';
 import type { Accountant, Engine, MemoryOperations, OperationName, RequestQueues } from '@engram/engine/internal/node';
 import type { OpenedNode } from '@engram/engine/internal/open-node';
@@ -21,7 +21,7 @@ import type { Backups, Restores } from '@engram/backup/node';
 import type { NodeReports } from './cluster/node-reports.js';
 import type { HttpLimits } from './limits.js';
 import type { PrimaryHeader } from './primary-header.js';
-import type { RequestValidators } from './validation.js';
+import type { RequestValidators } from '@engram/contract/requests/validation';
 
 /** A key of the configuration with its effective value. */
 export interface PrintableValue {

@@ -6,7 +6,7 @@ import { errorToDetail } from '@engram/rpc/internal/node';
 import { requestIdHeader } from '@engram/rpc/internal/headers';
 import type { Static } from 'typebox';
 import { LINGER_MS } from './linger.js';
-import type { ErrorAnswer } from './schemas.js';
+import type { ErrorAnswer } from '@engram/contract/schemas/shared';
 
 type ErrorFields = Static<typeof ErrorAnswer>['error'];
 

@@ -58,7 +58,7 @@ import type { Backups, Restores } from '@engram/backup/node';
 import type { ClientTls } from '../tls/client-tls.js';
 import type { Tracing } from '../tracing/tracing.js';
 import { answerUnknownRoutes } from './unknown-routes.js';
-import { requestValidators, validationError } from './validation.js';
+import { requestValidators, validationError } from '@engram/contract/requests/validation';
 
 export interface HttpServerOptions {
   readonly engine: HttpEngine;

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { httpNode, type HttpNode } from '../../test/http-node.js';
 import { createHttpServer, type HttpEngine } from '../http/index.js';
 import { allSchemas } from '../http/resources.js';
-import { requestValidators } from '../http/validation.js';
+import { requestValidators } from '@engram/contract/requests/validation';
 import { ServerMetrics } from '../metrics/index.js';
 
 interface Operation {

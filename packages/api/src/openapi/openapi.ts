@@ -3,10 +3,10 @@ import { errorStatus } from '@engram/rpc';
 import swagger from '@fastify/swagger';
 import swaggerUi from '@fastify/swagger-ui';
 import type { FastifySchema, RouteOptions } from 'fastify';
-import { rolesWith } from '../access/roles.js';
+import { rolesWith } from '@engram/contract/roles';
 import { permissionOf } from '../http/resources.js';
 import type { HttpServer } from '../http/context.js';
-import { ErrorAnswer, ref } from '../http/schemas.js';
+import { ErrorAnswer, ref } from '@engram/contract/schemas/shared';
 import { docsPolicy, docsTheme } from './docs-theme.js';
 import { setExamples } from './examples.js';
 

@@ -1,6 +1,6 @@
 import { Agent, request, type AgentOptions } from 'node:https';
 import { EngramError, type Fetch } from '@engram/client';
-import { send, tlsFaultOf, trusted } from '@engram/api/client/tls-transport';
+import { send, tlsFaultOf, trusted } from '@engram/contract/client/tls-transport';
 
 export interface Connection {
   readonly fetch: Fetch;

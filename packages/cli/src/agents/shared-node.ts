@@ -5,7 +5,7 @@ import { EngramError as CommandError } from '@engram/kernel';
 import { isDiskFull, unlessAborted } from '@engram/kernel/internal/node';
 import { identityOf, isOwn, isSameDirectory, readLocalAccess, type LocalAccess } from '@engram/api/access/local-access';
 import { modelRoles, noModel } from '@engram/api/models/model-names';
-import type { Wire } from '@engram/api/http/types';
+import type { Wire } from '@engram/contract/wire';
 import { isOlder, version } from '@engram/common/version';
 import { fullDiskError, unlessDiskFull } from './full-disk.js';
 import { writeNote, type Settings } from './noted-models.js';

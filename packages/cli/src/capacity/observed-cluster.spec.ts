@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { ApiClient } from '@engram/api/client/api-client';
+import type { ApiClient } from '@engram/contract/client/api-client';
 import { observeCluster } from './observed-cluster.js';
 
 /** A node whose counters have grown each time that they are read. */

@@ -1,5 +1,5 @@
 /** What a running cluster has and does, as far as a plan needs it. */
-import type { ApiClient } from '@engram/api/client/api-client';
+import type { ApiClient } from '@engram/contract/client/api-client';
 import type { Cli } from '../commands/cli.js';
 import type { Needs, PresentNode } from './plan.js';
 

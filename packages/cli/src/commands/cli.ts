@@ -1,4 +1,4 @@
-import type { Terminal } from '@engram/common/terminal';
+import type { Terminal } from '@engram/terminal';
 import type { StartServer } from './server/started-server.js';
 
 /** The environment of a command, with the program that runs it. */

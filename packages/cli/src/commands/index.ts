@@ -1,5 +1,5 @@
-export { ApiClient } from '@engram/api/client/api-client';
-export { exitCodes, Interrupted } from '@engram/common/terminal';
+export { ApiClient } from '@engram/contract/client/api-client';
+export { exitCodes, Interrupted } from '@engram/terminal';
 export type { Cli } from './cli.js';
 export { runCli } from './program.js';
 export type { RunningServer } from './server/started-server.js';

@@ -1,9 +1,9 @@
 import { Command } from 'commander';
 import { version } from '@engram/common/version';
-import { exitCodes } from '@engram/common/terminal';
+import { exitCodes } from '@engram/terminal';
 import type { Cli } from './cli.js';
 import { reportFailure } from './output/failures.js';
-import { expandPaths, withHomeExpanded } from '@engram/common/home-paths';
+import { expandPaths, withHomeExpanded } from '@engram/terminal/home-paths';
 import { requireKnownCommand } from './known-command.js';
 
 /** Runs one of the commands that `build` declares, and returns the exit code. Never throws. */

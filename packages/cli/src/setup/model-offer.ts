@@ -1,6 +1,6 @@
 import type { ModelNames } from '@engram/api/models/model-names';
 import { thisProgram } from '../agents/node-process.js';
-import { print } from '@engram/common/terminal';
+import { print } from '@engram/terminal';
 import type { Cli } from '../commands/cli.js';
 import type { Questions } from '@engram/agents/setup/questions';
 

@@ -1,6 +1,6 @@
 import type { BackupStatus, RestoreState } from '@engram/backup/node';
 import type { Static } from 'typebox';
-import type * as schemas from './schemas.js';
+import type * as schemas from '@engram/contract/schemas/backups';
 
 export function backupFields(status: BackupStatus): Static<typeof schemas.Backup> {
   const { id, state, description, startedAt, takenAt, bytes, partitionsDone, partitions, error } = status;

@@ -4,9 +4,9 @@ import { Type } from 'typebox';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { rejectCrossOrigin } from '../cross-origin.js';
 import { allowNoBody, routesOf } from '../route-helpers.js';
-import { ref } from '../schemas.js';
+import { ref } from '@engram/contract/schemas/shared';
 import { backupFields, restoreFields } from './fields.js';
-import * as schemas from './schemas.js';
+import * as schemas from '@engram/contract/schemas/backups';
 
 const tags = ['Backups'];
 const errors: readonly ErrorCode[] = ['precondition_failed', 'disk_full', 'unavailable'];

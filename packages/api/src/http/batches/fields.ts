@@ -2,7 +2,7 @@ import type { BatchResult } from '@engram/engine/internal/node';
 import { errorFields } from '../errors.js';
 import { durabilityFields } from '../memories/fields.js';
 import { formatTimestamp } from '@engram/common/rfc3339';
-import type { Wire } from '../types.js';
+import type { Wire } from '@engram/contract/wire';
 
 /** The result of one batch item, without its content, which the client already has. */
 export function batchFields(result: BatchResult, requestId: string): Omit<Wire<'BatchResult'>, 'index'> {

@@ -2,8 +2,8 @@ import type { EngramError } from '@engram/kernel';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { readArray } from './json-array.js';
-import { readJson } from '../json-body.js';
-import { jsonLevelsMax, jsonWeightMax } from '../json-scan.js';
+import { readJson } from '@engram/contract/requests/json-body';
+import { jsonLevelsMax, jsonWeightMax } from '@engram/contract/requests/json-scan';
 
 const limits = { itemsMax: 100, itemBytesMax: 100_000 };
 const items = async (text: string, given = limits): Promise<unknown[]> =>

@@ -6,8 +6,15 @@
 import { EngramError } from '@engram/kernel';
 import { describeValue, textStart } from '@engram/kernel/internal/core';
 import { LongWork } from '@engram/kernel/internal/node';
-import { invalidJson, lengthOfBom, notJson, parseUtf8, refuseForeignBytes, scanBytes } from '../json-body.js';
-import { JsonScan } from '../json-scan.js';
+import {
+  invalidJson,
+  lengthOfBom,
+  notJson,
+  parseUtf8,
+  refuseForeignBytes,
+  scanBytes,
+} from '@engram/contract/requests/json-body';
+import { JsonScan } from '@engram/contract/requests/json-scan';
 
 /** The result or the error of an item, and its size in the body. */
 export type ArrayItem<Taken> = { readonly bytes: number } & (Taken | { readonly error: EngramError });

@@ -11,10 +11,10 @@ import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { toEngramError } from '../errors.js';
 import { spaceOfBody, spaceOfRequest, writeOptionsOf } from '../fields.js';
 import { readArray, type ArrayItem } from './json-array.js';
-import { readJson, readShortJson } from '../json-body.js';
+import { readJson, readShortJson } from '@engram/contract/requests/json-body';
 import { readLines, type Line } from '../lines.js';
 import { draftOf } from '../memories/fields.js';
-import { MemoryDraft as DraftSchema } from '../memories/schemas.js';
+import { MemoryDraft as DraftSchema } from '@engram/contract/schemas/memories';
 import { tellPrimaries, tellSession } from '../route-helpers.js';
 import {
   AckQuery,
@@ -24,11 +24,11 @@ import {
   SpaceHeader,
   SpaceQuery,
   tellsSessionAndPrimary,
-} from '../schemas.js';
-import { validationError, type Validate } from '../validation.js';
+} from '@engram/contract/schemas/shared';
+import { validationError, type Validate } from '@engram/contract/requests/validation';
 import { BatchWriter } from './batch-writer.js';
 import { batchFields } from './fields.js';
-import * as schemas from './schemas.js';
+import * as schemas from '@engram/contract/schemas/batches';
 
 const NDJSON = 'application/x-ndjson';
 

@@ -18,8 +18,8 @@ import { underReplicatedIn } from '../../health/node-health.js';
 import { nodesWithoutRoom } from '../../health/room.js';
 import { filterInTurns } from '../long-lists.js';
 import { formatTimestamp } from '@engram/common/rfc3339';
-import type { ClusterSummary } from './schemas.js';
-import type * as schemas from './schemas.js';
+import type { ClusterSummary } from '@engram/contract/schemas/cluster';
+import type * as schemas from '@engram/contract/schemas/cluster';
 import { serviceFields, type Asker, type ShownNode } from './service.js';
 
 const spacesPrintedMax = 1_000;

@@ -5,7 +5,7 @@ import type { OpenedNode } from '@engram/engine/internal/open-node';
 import type { NodeId } from '@engram/kernel';
 import { backgroundClock, within } from '@engram/kernel/internal/node';
 import type { Static } from 'typebox';
-import type * as schemas from './schemas.js';
+import type * as schemas from '@engram/contract/schemas/cluster';
 
 type NodeReport = Static<typeof schemas.NodeReport>;
 

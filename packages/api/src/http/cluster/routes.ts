@@ -6,7 +6,7 @@ import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { rejectCrossOrigin } from '../cross-origin.js';
 import { EventStream } from '../event-stream.js';
 import { refuseBody, routesOf } from '../route-helpers.js';
-import { NodeParams, ref } from '../schemas.js';
+import { NodeParams, ref } from '@engram/contract/schemas/shared';
 import {
   callable,
   clusterEventFields,
@@ -16,7 +16,7 @@ import {
   nodeDetailFields,
   nodesFields,
 } from './fields.js';
-import * as schemas from './schemas.js';
+import * as schemas from '@engram/contract/schemas/cluster';
 
 const tags = ['Cluster'];
 const alone = 'A node that runs alone answers as a cluster of itself, with `mode` `single`.';

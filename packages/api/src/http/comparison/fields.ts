@@ -1,7 +1,7 @@
 import type { ComparisonReport, PlacementView } from '@engram/cluster/internal/node';
 import type { NodeId } from '@engram/kernel';
 import type { Static } from 'typebox';
-import type * as schemas from './schemas.js';
+import type * as schemas from '@engram/contract/schemas/comparison';
 
 export function comparisonFields(
   node: NodeId,

@@ -2,9 +2,9 @@ import type { ComparisonReport } from '@engram/cluster/internal/node';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { rejectCrossOrigin } from '../cross-origin.js';
 import { routesOf } from '../route-helpers.js';
-import { ref } from '../schemas.js';
+import { ref } from '@engram/contract/schemas/shared';
 import { comparisonFields, convergenceFields } from './fields.js';
-import * as schemas from './schemas.js';
+import * as schemas from '@engram/contract/schemas/comparison';
 
 const tags = ['Cluster'];
 

@@ -2,7 +2,7 @@ import type { Conflict } from '@engram/memory';
 import type { Static } from 'typebox';
 import { memoryFields } from '../memories/fields.js';
 import { formatTimestamp } from '@engram/common/rfc3339';
-import type * as schemas from './schemas.js';
+import type * as schemas from '@engram/contract/schemas/conflicts';
 
 export function conflictFields({ memory, others, decision }: Conflict): Static<typeof schemas.Conflict> {
   const { space, id } = (memory ?? others[0])!;

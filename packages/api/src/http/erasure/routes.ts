@@ -4,8 +4,8 @@ import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { rejectCrossOrigin } from '../cross-origin.js';
 import { durabilityFields, filterOf } from '../memories/fields.js';
 import { measured, refuseBody, tellSession, writeErrors } from '../route-helpers.js';
-import { closed, ref, SpaceParams, tellsSession } from '../schemas.js';
-import * as schemas from './schemas.js';
+import { closed, ref, SpaceParams, tellsSession } from '@engram/contract/schemas/shared';
+import * as schemas from '@engram/contract/schemas/erasure';
 
 const tags = ['Spaces'];
 const errors = ['space_not_found', ...writeErrors] as const;

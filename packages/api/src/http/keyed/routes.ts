@@ -3,7 +3,7 @@ import { slotOfKey } from '@engram/memory/internal/node';
 import { Type } from 'typebox';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { forgetOne, getOne } from '../memories/one-memory.js';
-import { DryRunQuery, ForgetPreview, IncludeQuery, Key, Memory } from '../memories/schemas.js';
+import { DryRunQuery, ForgetPreview, IncludeQuery, Key, Memory } from '@engram/contract/schemas/memories';
 import { writeErrors } from '../route-helpers.js';
 import {
   AckQuery,
@@ -17,7 +17,7 @@ import {
   SpaceQuery,
   tellsPartial,
   tellsSession,
-} from '../schemas.js';
+} from '@engram/contract/schemas/shared';
 
 const tags = ['Memory'];
 

@@ -1,7 +1,7 @@
 import type { Static } from 'typebox';
 import type { ApiKey } from '../../access/api-key.js';
 import type { IssuedKey } from '../../access/key-admin.js';
-import type * as schemas from './schemas.js';
+import type * as schemas from '@engram/contract/schemas/keys';
 
 export function issuedFields({ key, secret }: IssuedKey, nowMs: number): Static<typeof schemas.NewKey> {
   return { ...fieldsOf(key, nowMs), key: secret.text };

@@ -5,9 +5,9 @@ import type { KeyAdmin } from '../../access/key-admin.js';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { rejectCrossOrigin } from '../cross-origin.js';
 import { allowNoBody } from '../route-helpers.js';
-import { ref } from '../schemas.js';
+import { ref } from '@engram/contract/schemas/shared';
 import { fieldsOf, issuedFields } from './fields.js';
-import * as schemas from './schemas.js';
+import * as schemas from '@engram/contract/schemas/keys';
 
 const tags = ['Keys'];
 const KeyParams = Type.Object({ id: Type.String({ description: 'The public part of the key.' }) });

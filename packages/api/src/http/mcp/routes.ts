@@ -9,9 +9,9 @@ import { wellFormedJson } from '@engram/common/well-formed-json';
 import { callerOf } from '../caller.js';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { spaceOfRequest } from '../fields.js';
-import { readJson } from '../json-body.js';
+import { readJson } from '@engram/contract/requests/json-body';
 import { measured } from '../route-helpers.js';
-import { ErrorAnswer, ref, SpaceHeader, SpaceQuery } from '../schemas.js';
+import { ErrorAnswer, ref, SpaceHeader, SpaceQuery } from '@engram/contract/schemas/shared';
 import type { McpResponse } from './exchanges.js';
 
 /** An agent that gets no answer for this long has given up. */

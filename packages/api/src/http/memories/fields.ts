@@ -4,7 +4,7 @@ import type { Memory, MemoryFilter } from '@engram/memory';
 import { metadataWithKey } from '@engram/memory/internal/node';
 import { parseMatch, parseMetadataFilter } from '../../metadata-filter.js';
 import { formatTimestamp, parseTimestamp } from '@engram/common/rfc3339';
-import type { Wire } from '../types.js';
+import type { Wire } from '@engram/contract/wire';
 
 type FilterQuery = Pick<Wire<'ListQuery'>, 'after' | 'before' | 'metadata' | 'match'>;
 type FilterFields = Pick<Wire<'Cue'>, 'after' | 'before' | 'metadata' | 'match'>;

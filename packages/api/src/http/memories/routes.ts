@@ -18,12 +18,12 @@ import {
   tellsPartial,
   tellsSession,
   tellsSessionAndPrimary,
-} from '../schemas.js';
+} from '@engram/contract/schemas/shared';
 import { refuseComparisons } from '../../metadata-filter.js';
 import { draftOf, filterIn, filterOf, memoryFields, storedFields } from './fields.js';
 import { forgetOne, getOne } from './one-memory.js';
 import { listMarkably } from './markable-page.js';
-import * as schemas from './schemas.js';
+import * as schemas from '@engram/contract/schemas/memories';
 
 const tags = ['Memory'];
 

@@ -16,7 +16,7 @@ import {
 } from '../../health/cluster-admin.js';
 import { canWriteIn, fullPrimaryBlockers } from '../../health/room.js';
 import { filterInTurns } from '../long-lists.js';
-import type * as schemas from './schemas.js';
+import type * as schemas from '@engram/contract/schemas/operations';
 
 /** Moves that make no progress for this long are reported as stuck. */
 const stuckMs = 60_000;

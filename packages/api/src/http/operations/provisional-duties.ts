@@ -1,7 +1,7 @@
 import { parseNodeId } from '@engram/kernel';
 import type { Static } from 'typebox';
 import type { RouteContext } from '../context.js';
-import type * as schemas from './schemas.js';
+import type * as schemas from '@engram/contract/schemas/operations';
 
 type Duties = Static<typeof schemas.NodeDuties>;
 

@@ -6,7 +6,7 @@ import { httpOf } from '../../health/advertised-addresses.js';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { rejectCrossOrigin } from '../cross-origin.js';
 import { allowNoBody, routesOf } from '../route-helpers.js';
-import { NodeParams, ref, SpaceParams } from '../schemas.js';
+import { NodeParams, ref, SpaceParams } from '@engram/contract/schemas/shared';
 import {
   dutyFields,
   rebalancePlanFields,
@@ -16,7 +16,7 @@ import {
   replicationConfigFields,
 } from './fields.js';
 import { withProvisionalWrites } from './provisional-duties.js';
-import * as schemas from './schemas.js';
+import * as schemas from '@engram/contract/schemas/operations';
 
 const tags = ['Operations'];
 const errors = [

@@ -4,7 +4,7 @@ import { balanceOf, countsIn, placementOf, type PlacementView } from '@engram/cl
 import type { SpaceSummary } from '@engram/memory';
 import type { PartitionPlacement } from '@engram/placement';
 import type { Static } from 'typebox';
-import type * as schemas from './schemas.js';
+import type * as schemas from '@engram/contract/schemas/placement';
 
 export function placedSpaceFields(
   view: PlacementView,

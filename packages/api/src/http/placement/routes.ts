@@ -2,10 +2,10 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { spacesAnswer } from '../long-lists.js';
 import { routesOf } from '../route-helpers.js';
-import { ref } from '../schemas.js';
+import { ref } from '@engram/contract/schemas/shared';
 import { missingFields } from '../spaces/fields.js';
 import { balanceFields, lagFields, partitionFields, placedSpaceFields, replicationFields } from './fields.js';
-import * as schemas from './schemas.js';
+import * as schemas from '@engram/contract/schemas/placement';
 
 const tags = ['Placement'];
 

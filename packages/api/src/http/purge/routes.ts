@@ -2,8 +2,8 @@ import { EngramError } from '@engram/kernel';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { rejectCrossOrigin } from '../cross-origin.js';
 import { allowNoBody } from '../route-helpers.js';
-import { ref } from '../schemas.js';
-import * as schemas from './schemas.js';
+import { ref } from '@engram/contract/schemas/shared';
+import * as schemas from '@engram/contract/schemas/purge';
 
 export const permissions: RoutePermissions = { purge: 'operate' };
 

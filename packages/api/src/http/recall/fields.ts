@@ -1,7 +1,7 @@
 import { coverageOf, type RecallAnswer } from '@engram/engine/internal/node';
 import type { Cue } from '@engram/memory';
 import { filterOf, memoryFields } from '../memories/fields.js';
-import type { Wire } from '../types.js';
+import type { Wire } from '@engram/contract/wire';
 
 export function cueOf(cue: Wire<'Cue'>): Cue {
   const { text, embedding, tags, superseded } = cue;

@@ -1,5 +1,5 @@
 import { LongWork } from '@engram/kernel/internal/node';
-import type { Wire } from '../types.js';
+import type { Wire } from '@engram/contract/wire';
 
 /** Serializes an answer with many memories, and serves other requests in between. */
 export async function jsonInTurns<Rest extends object>({

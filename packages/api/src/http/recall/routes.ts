@@ -10,10 +10,10 @@ import { spaceOf } from '../fields.js';
 import { jsonInTurns } from './json-in-turns.js';
 import { filterIn } from '../memories/fields.js';
 import { measured, tellPrimaries } from '../route-helpers.js';
-import { ReadHeaders, ref } from '../schemas.js';
-import type { Wire } from '../types.js';
+import { ReadHeaders, ref } from '@engram/contract/schemas/shared';
+import type { Wire } from '@engram/contract/wire';
 import { cueOf, recallFields } from './fields.js';
-import * as schemas from './schemas.js';
+import * as schemas from '@engram/contract/schemas/recall';
 import { recallEvents } from './stream.js';
 
 type RecallBody = Static<typeof schemas.RecallBody>;

@@ -3,7 +3,7 @@ import type { AgedPattern, SpaceList } from '@engram/engine';
 import { parseDuration } from '@engram/kernel';
 import type { SpacePolicy, SpaceSummary } from '@engram/memory';
 import { formatTimestamp } from '@engram/common/rfc3339';
-import type { Wire } from '../types.js';
+import type { Wire } from '@engram/contract/wire';
 
 export function policyOf({ ack, partition_policy, ttl }: Wire<'SpacePolicy'>): SpacePolicy {
   return {

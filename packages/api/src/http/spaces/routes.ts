@@ -17,9 +17,9 @@ import {
   SpaceQuery,
   tellsPartial,
   tellsSession,
-} from '../schemas.js';
+} from '@engram/contract/schemas/shared';
 import { missingFields, patternFields, policyOf, spaceFields } from './fields.js';
-import * as schemas from './schemas.js';
+import * as schemas from '@engram/contract/schemas/spaces';
 
 const tags = ['Spaces'];
 

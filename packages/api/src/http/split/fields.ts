@@ -2,7 +2,7 @@ import type { SplitFacts } from '@engram/cluster/internal/core';
 import type { Static } from 'typebox';
 import { coordinatorFields } from '../cluster/fields.js';
 import type { RouteContext } from '../context.js';
-import type * as schemas from './schemas.js';
+import type * as schemas from '@engram/contract/schemas/split';
 
 /** How many partitions an answer lists, and how many spaces of each. */
 const [listedMax, spacesMax] = [20, 10];

@@ -2,9 +2,9 @@ import type { Static } from 'typebox';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { rejectCrossOrigin } from '../cross-origin.js';
 import { allowNoBody, routesOf } from '../route-helpers.js';
-import { ref } from '../schemas.js';
+import { ref } from '@engram/contract/schemas/shared';
 import { splitFields } from './fields.js';
-import * as schemas from './schemas.js';
+import * as schemas from '@engram/contract/schemas/split';
 
 const tags = ['Cluster'];
 

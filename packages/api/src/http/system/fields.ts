@@ -5,7 +5,7 @@ import { durabilityOf } from '../../health/node-health.js';
 import { clusterSummaryFields } from '../cluster/fields.js';
 import { serviceFields, type Asker, type ShownNode } from '../cluster/service.js';
 import { formatTimestamp } from '@engram/common/rfc3339';
-import type { Wire } from '../types.js';
+import type { Wire } from '@engram/contract/wire';
 
 /** The list of `space/id` in the reason that `damageOf` of the engine gives. */
 const damagedMemories = /(?<=damaged on the disk of this node: )[^;]+/;

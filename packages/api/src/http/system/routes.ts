@@ -4,9 +4,9 @@ import { clusterWarnings } from '../../health/conditions.js';
 import { needsRestart } from '../../health/node-health.js';
 import type { HttpServer, RouteContext, RoutePermissions } from '../context.js';
 import { rejectCrossOrigin } from '../cross-origin.js';
-import { ErrorAnswer, oneOf, ref } from '../schemas.js';
+import { ErrorAnswer, oneOf, ref } from '@engram/contract/schemas/shared';
 import { healthFields, statusFields } from './fields.js';
-import * as schemas from './schemas.js';
+import * as schemas from '@engram/contract/schemas/system';
 
 const tags = ['System'];
 

@@ -1,7 +1,7 @@
-import type { Wire } from '@engram/api/http/types';
-import { exitCodes, print } from '@engram/common/terminal';
+import type { Wire } from '@engram/contract/wire';
+import { exitCodes, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
-import type { ApiClient } from '@engram/api/client/api-client';
+import type { ApiClient } from '@engram/contract/client/api-client';
 import { everyMemory, spacesToRead } from '../memories/every-memory.js';
 import { describeMissing } from '@engram/common/missing';
 

@@ -6,7 +6,7 @@ import { settingNames, type Settings } from '../../agents/noted-models.js';
 import type { Cli } from '../cli.js';
 import { UsageError } from '@engram/common/usage-error';
 import { withModelOptions } from '../server/fetch-models.js';
-import { userDirectory } from '@engram/common/home-paths';
+import { userDirectory } from '@engram/terminal/home-paths';
 import { projectOfAgent } from '@engram/agents/projects/project';
 
 interface McpOptions extends ModelNames {

@@ -3,7 +3,7 @@ import type { Cli } from '../cli.js';
 import { remindCommand } from './remind.js';
 import { emptyProgram, runProgram } from '../run-program.js';
 
-export { exitCodes, Interrupted } from '@engram/common/terminal';
+export { exitCodes, Interrupted } from '@engram/terminal';
 
 export function runCli(argv: readonly string[], cli: Cli): Promise<number> {
   return runProgram(argv, cli, (expanded) => {

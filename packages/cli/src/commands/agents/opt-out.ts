@@ -4,7 +4,7 @@ import { readdir } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { EngramError } from '@engram/kernel';
 import { pinnedTag } from '@engram/memory/internal/choices';
-import type { Wire } from '@engram/api/http/types';
+import type { Wire } from '@engram/contract/wire';
 import {
   covers,
   marksOfMemory,
@@ -16,16 +16,16 @@ import {
 } from '@engram/agents/opt-outs';
 import { originKeys, personal, projectMetadata, type Project } from '@engram/agents/origins';
 import { folded } from '@engram/agents/repeats';
-import { exitCodes, harmless, jsonText, print } from '@engram/common/terminal';
+import { exitCodes, harmless, jsonText, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
-import type { ApiClient } from '@engram/api/client/api-client';
-import type { RemoteOptions } from '@engram/common/remote-options';
-import { homeOf } from '@engram/common/home-paths';
+import type { ApiClient } from '@engram/contract/client/api-client';
+import type { RemoteOptions } from '@engram/terminal/remote-options';
+import { homeOf } from '@engram/terminal/home-paths';
 import { withNode } from '../import/node.js';
 import { isAbsent } from '@engram/import/tombstones';
 import { UsageError } from '@engram/common/usage-error';
 import { eachMemory } from './each-memory.js';
-import { pagesOf } from '@engram/api/client/node-search';
+import { pagesOf } from '@engram/contract/client/node-search';
 import { directoryOfClient, projectOf, type Repository } from '@engram/agents/projects/project';
 
 type Options = RemoteOptions & { readonly space?: string };

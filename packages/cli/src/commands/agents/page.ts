@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { stat } from 'node:fs/promises';
 import type { Command } from 'commander';
-import { print } from '@engram/common/terminal';
+import { print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
-import { userDirectory } from '@engram/common/home-paths';
+import { userDirectory } from '@engram/terminal/home-paths';
 
 const startMs = 30_000;
 

@@ -7,15 +7,15 @@ import type { Project } from '@engram/agents/origins';
 import { remembering, type Search } from '@engram/agents/repeats';
 import { isOfAgents } from '../../agents/own-certificate.js';
 import { clientNames, type ClientName } from '@engram/agents/setup/client-names';
-import { jsonText, print } from '@engram/common/terminal';
+import { jsonText, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
-import { homeOf, userDirectory } from '@engram/common/home-paths';
+import { homeOf, userDirectory } from '@engram/terminal/home-paths';
 import { readHookInput, type HookInput } from '@engram/agents/hooks/hook-input';
-import { searchFor } from '@engram/api/client/node-search';
+import { searchFor } from '@engram/contract/client/node-search';
 import { factLeftBehind, notesAbout } from '@engram/agents/hooks/project-notes';
 import { directoryOfClient, projectOf } from '@engram/agents/projects/project';
 import { withClient } from '../connection/remote.js';
-import type { RemoteOptions } from '@engram/common/remote-options';
+import type { RemoteOptions } from '@engram/terminal/remote-options';
 import { ShownNotes } from '@engram/agents/hooks/shown-notes';
 
 interface RemindOptions extends Pick<RemoteOptions, 'url' | 'apiKeyFile' | 'ca' | 'dataDir'> {

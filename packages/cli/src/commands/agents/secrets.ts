@@ -1,13 +1,13 @@
 import { textStart } from '@engram/kernel/internal/core';
 import type { Command } from 'commander';
 import { metadataKeys } from '@engram/memory/internal/choices';
-import { jsonText, print, printLine } from '@engram/common/terminal';
+import { jsonText, print, printLine } from '@engram/terminal';
 import type { Cli } from '../cli.js';
-import type { ApiClient } from '@engram/api/client/api-client';
+import type { ApiClient } from '@engram/contract/client/api-client';
 import { withMemories } from '../connection/choose-node.js';
 import { withRemoteOptions } from '../connection/remote.js';
-import type { RemoteOptions } from '@engram/common/remote-options';
-import { oneLine } from '@engram/common/tables';
+import type { RemoteOptions } from '@engram/terminal/remote-options';
+import { oneLine } from '@engram/terminal/tables';
 
 interface SecretsOptions extends RemoteOptions {
   readonly space?: string;

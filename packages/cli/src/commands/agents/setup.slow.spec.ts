@@ -26,7 +26,7 @@ import { edited } from '@engram/agents/setup/part';
 import type { Path } from '@engram/agents/setup/syntax';
 import { nodeCommand } from '@engram/agents/setup/start-command';
 import { run, type FakeCli, type FakeCliOptions } from '../../../test/fake-cli.js';
-import { userDirectory } from '@engram/common/home-paths';
+import { userDirectory } from '@engram/terminal/home-paths';
 
 /** A stand-in for the built program, so that these tests need no build. `check-installed.mjs` has the real one. */
 const standIn = mkdtempSync(join(tmpdir(), 'engram-program-'));

@@ -9,11 +9,11 @@ import { isOfAgents, ownCertificate } from '../../agents/own-certificate.js';
 import { clientNames, type ClientName } from '@engram/agents/setup/client-names';
 import type { Questions } from '@engram/agents/setup/questions';
 import type { StartCommand } from '@engram/agents/setup/start-command';
-import { print } from '@engram/common/terminal';
+import { print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { UsageError } from '@engram/common/usage-error';
 import { choicesFor, withModelOptions } from '../server/fetch-models.js';
-import { userDirectory } from '@engram/common/home-paths';
+import { userDirectory } from '@engram/terminal/home-paths';
 import { checkSpace, nodeUrl } from './mcp.js';
 import { defaultUrl } from '../connection/remote.js';
 

@@ -1,13 +1,13 @@
 /** Moves facts from one project to another. Release 0.4.0 filed a correction under the project of what it corrected. */
 import { metadataKeys } from '@engram/memory/internal/choices';
 import { movedIdOf, withDerivedMemories } from '@engram/agents/derived-memories';
-import type { Wire } from '@engram/api/http/types';
+import type { Wire } from '@engram/contract/wire';
 import { factsOf, nextGenerationOf, originKeys, projectMetadata, type Project } from '@engram/agents/origins';
 import type { Cli } from '../cli.js';
-import type { ApiClient } from '@engram/api/client/api-client';
+import type { ApiClient } from '@engram/contract/client/api-client';
 import { eachWithPrefix } from '@engram/import/prefix-list';
 import { Tombstones } from '@engram/import/tombstones';
-import { readsWith } from '@engram/api/client/node-search';
+import { readsWith } from '@engram/contract/client/node-search';
 
 const chainKeys: readonly string[] = [metadataKeys.supersedes, metadataKeys.earlierVersions, originKeys.firstVersion];
 

@@ -5,14 +5,14 @@ import type { RunningServer } from '../server/started-server.js';
 import { EngramError } from '@engram/kernel';
 import { removePath } from '@engram/kernel/internal/node';
 import type { BackupFiles, RestorePlan } from '@engram/backup/copies';
-import { ApiClient } from '@engram/api/client/api-client';
-import { jsonText, print } from '@engram/common/terminal';
+import { ApiClient } from '@engram/contract/client/api-client';
+import { jsonText, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { everyMemory } from '../memories/every-memory.js';
 import { counted } from '@engram/common/missing';
-import type { RemoteOptions } from '@engram/common/remote-options';
+import type { RemoteOptions } from '@engram/terminal/remote-options';
 import { checkPlan, planOf, writePlan } from './restore.js';
-import { readableDuration } from '@engram/common/tables';
+import { readableDuration } from '@engram/terminal/tables';
 
 export interface DrillOptions extends RemoteOptions {
   readonly from?: string;

@@ -1,11 +1,11 @@
 import type { BackupFiles } from '@engram/backup/copies';
 import type { Cli } from '../cli.js';
-import { readableBytes } from '@engram/common/tables';
+import { readableBytes } from '@engram/terminal/tables';
 
 /** Checks a backup and shows how far that is. @throws EngramError `store_damaged` */
 export async function verifyWithProgress(cli: Cli, files: BackupFiles) {
   const [{ Progress }, { verifyBackup }, { bytesOf }] = await Promise.all([
-    import('@engram/common/progress'),
+    import('@engram/terminal/progress'),
     import('@engram/backup/contents'),
     import('@engram/backup/copies'),
   ]);

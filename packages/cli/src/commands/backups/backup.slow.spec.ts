@@ -17,7 +17,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { backupServices, type BackupServicesOptions } from '@engram/api/test/backup-services';
 import { httpNode, type HttpNode } from '@engram/api/test/http-node';
 import { manifestText, readManifest } from '@engram/backup/copies';
-import { ApiClient } from '@engram/api/client/api-client';
+import { ApiClient } from '@engram/contract/client/api-client';
 import { fakeCli, run, type Ran } from '../../../test/fake-cli.js';
 import { restore } from './restore.js';
 

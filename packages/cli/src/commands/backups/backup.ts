@@ -1,16 +1,16 @@
 import { EngramError } from '@engram/kernel';
 import { Option, type Command } from 'commander';
 import type { BackupFiles } from '@engram/backup/copies';
-import type { Wire } from '@engram/api/http/types';
-import type { ApiClient } from '@engram/api/client/api-client';
+import type { Wire } from '@engram/contract/wire';
+import type { ApiClient } from '@engram/contract/client/api-client';
 import type { DrillOptions } from './backup-drill.js';
-import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import { exitCodes, jsonText, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { UsageError } from '@engram/common/usage-error';
 import { counted } from '@engram/common/missing';
 import { readCount, readDuration, withClient, withRemoteOptions } from '../connection/remote.js';
-import type { RemoteOptions } from '@engram/common/remote-options';
-import { oneLine, readableBytes, renderTable } from '@engram/common/tables';
+import type { RemoteOptions } from '@engram/terminal/remote-options';
+import { oneLine, readableBytes, renderTable } from '@engram/terminal/tables';
 import { verifyWithProgress } from './backup-verify.js';
 
 /** How often the progress of a backup is asked for. */
@@ -129,7 +129,7 @@ export function backupCommand(program: Command, cli: Cli, exit: (code: number) =
 async function create(cli: Cli, client: ApiClient, { description, wait, json }: CreateOptions): Promise<void> {
   let backup = await client.postCluster<Wire<'Backup'>>('backup/snapshot', { ...(description && { description }) });
   if (wait) {
-    const { Progress } = await import('@engram/common/progress');
+    const { Progress } = await import('@engram/terminal/progress');
     const progress = new Progress(cli, { label: 'backing up', total: backup.partitions, format: String });
     while (backup.status === 'running') {
       await cli.pause(pollMs, cli.interrupted);
@@ -211,7 +211,7 @@ async function exportFiles(cli: Cli, files: BackupFiles, options: ExportOptions)
   const { destination, keyFile, verify, json } = options;
   const [{ bytesOf, exportBackup, locationOf, openCopy }, { Progress }] = await Promise.all([
     import('@engram/backup/copies'),
-    import('@engram/common/progress'),
+    import('@engram/terminal/progress'),
   ]);
   let progress: InstanceType<typeof Progress> | undefined;
   const { manifest, partsKnown } = await exportBackup(

@@ -1,19 +1,19 @@
 import { EngramError, parseDuration } from '@engram/kernel';
 import { Option, type Command } from 'commander';
 import type { RestorePlan } from '@engram/backup/copies';
-import type { Wire } from '@engram/api/http/types';
-import type { ApiClient } from '@engram/api/client/api-client';
+import type { Wire } from '@engram/contract/wire';
+import type { ApiClient } from '@engram/contract/client/api-client';
 import { UsageError } from '@engram/common/usage-error';
 import { idOf } from './backup.js';
 import { verifyWithProgress } from './backup-verify.js';
-import { ask, jsonText, print } from '@engram/common/terminal';
+import { ask, jsonText, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { withRetries } from '@engram/import/retry';
 import { chooseNode } from '../connection/choose-node.js';
 import { withClient, withRemoteOptions } from '../connection/remote.js';
-import type { RemoteOptions } from '@engram/common/remote-options';
+import type { RemoteOptions } from '@engram/terminal/remote-options';
 import type { EmptiedSpace } from './restored-ttls.js';
-import { readableBytes, readableDuration } from '@engram/common/tables';
+import { readableBytes, readableDuration } from '@engram/terminal/tables';
 
 interface RestoreOptions extends RemoteOptions {
   readonly from: string;
@@ -111,7 +111,7 @@ export async function checkPlan(cli: Cli, client: ApiClient, plan: RestorePlan):
 export async function writePlan(cli: Cli, client: ApiClient, plan: RestorePlan): Promise<void> {
   const { readPart } = await import('@engram/backup/copies');
   const { neededFrames } = await import('@engram/backup/contents');
-  const { Progress } = await import('@engram/common/progress');
+  const { Progress } = await import('@engram/terminal/progress');
   const parts = partsOf(plan);
   const { parts_done: done } = await note(cli, client, plan, {});
   if (done > 0) print(cli.stderr, `continues after part ${done} of ${parts.length}`);

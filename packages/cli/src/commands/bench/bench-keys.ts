@@ -2,10 +2,10 @@
 import { randomBytes } from 'node:crypto';
 import { EngramError, parseSpaceId } from '@engram/kernel';
 import { atFixedRate } from '@engram/kernel/internal/node';
-import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import { exitCodes, jsonText, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
-import type { ApiClient } from '@engram/api/client/api-client';
-import { Progress } from '@engram/common/progress';
+import type { ApiClient } from '@engram/contract/client/api-client';
+import { Progress } from '@engram/terminal/progress';
 import { KeyConnection, type KeyPlace } from './key-connection.js';
 import { KeyMix, type KeyRequest } from './key-mix.js';
 import { costOf, otherAddresses, processorSeconds } from './nodes.js';

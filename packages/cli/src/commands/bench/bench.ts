@@ -1,10 +1,10 @@
 /** The default workload of `engram bench`: stores and recalls at a fixed rate. */
 import { Random } from '@engram/kernel';
 import { atFixedRate } from '@engram/kernel/internal/node';
-import type { ApiClient } from '@engram/api/client/api-client';
-import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import type { ApiClient } from '@engram/contract/client/api-client';
+import { exitCodes, jsonText, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
-import { Progress } from '@engram/common/progress';
+import { Progress } from '@engram/terminal/progress';
 import { costOf, otherAddresses, processorSeconds } from './nodes.js';
 import { lateMs, underWayMax, type BenchOptions } from './options.js';
 import { Answers, render, round } from './report.js';

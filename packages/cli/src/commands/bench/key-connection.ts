@@ -2,8 +2,8 @@
 import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { partialHeader } from '@engram/rpc/internal/headers';
-import type { ApiClientOptions } from '@engram/api/client/api-client';
-import { trusted } from '@engram/api/client/tls-transport';
+import type { ApiClientOptions } from '@engram/contract/client/api-client';
+import { trusted } from '@engram/contract/client/tls-transport';
 import { AnswerReader } from './answer-reader.js';
 import type { KeyMix, KeyRequest } from './key-mix.js';
 

@@ -1,8 +1,8 @@
 /** The nodes that a benchmark calls, and their CPU time. */
 import { EngramError } from '@engram/kernel';
-import { print } from '@engram/common/terminal';
+import { print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
-import type { ApiClient } from '@engram/api/client/api-client';
+import type { ApiClient } from '@engram/contract/client/api-client';
 import { round, type ProcessorCost } from './report.js';
 
 /** The addresses of the other nodes that are alive. It warns of those that cannot be called. */

@@ -1,7 +1,7 @@
 /** What a benchmark counts, and how it is printed. */
 import { createHistogram, type RecordableHistogram } from 'node:perf_hooks';
 import { EngramError } from '@engram/kernel';
-import { renderTable } from '@engram/common/tables';
+import { renderTable } from '@engram/terminal/tables';
 
 /** The answers to one kind of request. */
 export class Answers {

@@ -1,7 +1,7 @@
 import { EngramError } from '@engram/kernel';
 import { describe, expect, test } from 'vitest';
-import type { Wire } from '@engram/api/http/types';
-import type { ApiClient } from '@engram/api/client/api-client';
+import type { Wire } from '@engram/contract/wire';
+import type { ApiClient } from '@engram/contract/client/api-client';
 import { operateOnNode, promote, rebalance } from './cluster-operations.js';
 import { fakeCli } from '../../../test/fake-cli.js';
 

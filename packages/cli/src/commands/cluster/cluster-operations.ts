@@ -1,13 +1,13 @@
 /** The admin commands of a cluster: `engram cluster drain|undrain|decommission|rebalance|promote`. */
 import { Option, type Command } from 'commander';
-import type { Wire } from '@engram/api/http/types';
-import type { ApiClient } from '@engram/api/client/api-client';
-import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import type { Wire } from '@engram/contract/wire';
+import type { ApiClient } from '@engram/contract/client/api-client';
+import { exitCodes, jsonText, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { forPeople } from '../output/hints.js';
 import { readDuration, withClient, withRemoteOptions } from '../connection/remote.js';
-import type { RemoteOptions } from '@engram/common/remote-options';
-import { renderTable } from '@engram/common/tables';
+import type { RemoteOptions } from '@engram/terminal/remote-options';
+import { renderTable } from '@engram/terminal/tables';
 
 interface WaitOptions extends RemoteOptions {
   /** Milliseconds. */

@@ -1,15 +1,15 @@
 import type { Command } from 'commander';
 import { incompatibleReason } from '@engram/cluster/internal/incompatible-release';
-import type { Wire } from '@engram/api/http/types';
-import type { ApiClient, ClusterHealth, SystemStatus } from '@engram/api/client/api-client';
+import type { Wire } from '@engram/contract/wire';
+import type { ApiClient, ClusterHealth, SystemStatus } from '@engram/contract/client/api-client';
 import { clusterOperations, until } from './cluster-operations.js';
-import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import { exitCodes, jsonText, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { recoverCommand } from '../repair/recover.js';
 import { withClient, withRemoteOptions } from '../connection/remote.js';
-import type { RemoteOptions } from '@engram/common/remote-options';
+import type { RemoteOptions } from '@engram/terminal/remote-options';
 import { splitCommands } from './split.js';
-import { healthWord, oneLine, renderTable } from '@engram/common/tables';
+import { healthWord, oneLine, renderTable } from '@engram/terminal/tables';
 import { serviceLines } from './service-lines.js';
 
 /** How long `init` waits until the new cluster accepts writes. Usually that takes a few round trips and syncs. */

@@ -1,4 +1,4 @@
-import type { SystemStatus } from '@engram/api/client/api-client';
+import type { SystemStatus } from '@engram/contract/client/api-client';
 
 /** What works and what one more loss would do, as the node words it. A node of 0.9.0 says neither. */
 export function serviceLines(service: SystemStatus['service'] | undefined): string[] {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { Wire } from '@engram/api/http/types';
-import type { ApiClient } from '@engram/api/client/api-client';
+import type { Wire } from '@engram/contract/wire';
+import type { ApiClient } from '@engram/contract/client/api-client';
 import { fakeCli } from '../../../test/fake-cli.js';
 import { setMinorityMode, showPartition } from './split.js';
 

@@ -1,12 +1,12 @@
 /** A split network: `engram cluster partition|minority-mode`. */
 import { Argument, type Command } from 'commander';
-import type { Wire } from '@engram/api/http/types';
-import type { ApiClient } from '@engram/api/client/api-client';
-import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import type { Wire } from '@engram/contract/wire';
+import type { ApiClient } from '@engram/contract/client/api-client';
+import { exitCodes, jsonText, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { withClient, withRemoteOptions } from '../connection/remote.js';
-import type { RemoteOptions } from '@engram/common/remote-options';
-import { oneLine, renderTable } from '@engram/common/tables';
+import type { RemoteOptions } from '@engram/terminal/remote-options';
+import { oneLine, renderTable } from '@engram/terminal/tables';
 
 export function splitCommands(cluster: Command, cli: Cli, exit: (code: number) => void): void {
   withRemoteOptions(cluster.command('partition'))

@@ -1,6 +1,6 @@
 import { EngramError } from '@engram/kernel';
 import { describe, expect, test } from 'vitest';
-import type { ApiClient, SystemStatus } from '@engram/api/client/api-client';
+import type { ApiClient, SystemStatus } from '@engram/contract/client/api-client';
 import { fakeCli, run } from '../../../test/fake-cli.js';
 import { status } from './status.js';
 

@@ -1,14 +1,14 @@
 import { EngramError } from '@engram/kernel';
 import type { Command } from 'commander';
 import { isOlder, version as ownVersion } from '@engram/common/version';
-import type { ApiClient, SystemStatus } from '@engram/api/client/api-client';
-import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import type { ApiClient, SystemStatus } from '@engram/contract/client/api-client';
+import { exitCodes, jsonText, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { forPeople } from '../output/hints.js';
 import { serviceLines } from './service-lines.js';
 import { withClient, withRemoteOptions } from '../connection/remote.js';
-import type { RemoteOptions } from '@engram/common/remote-options';
-import { healthWord, readableBytes, readableDuration, renderTable } from '@engram/common/tables';
+import type { RemoteOptions } from '@engram/terminal/remote-options';
+import { healthWord, readableBytes, readableDuration, renderTable } from '@engram/terminal/tables';
 
 interface StatusOptions extends RemoteOptions {
   readonly watch?: boolean;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { ApiClient, ClusterHealth } from '@engram/api/client/api-client';
+import type { ApiClient, ClusterHealth } from '@engram/contract/client/api-client';
 import { fakeCli } from '../../../test/fake-cli.js';
 import { finalizeUpgrade, upgradeChecks } from './upgrade.js';
 

@@ -1,13 +1,13 @@
 import { Option, type Command } from 'commander';
 import { incompatibleRelease } from '@engram/cluster/internal/incompatible-release';
-import type { Wire } from '@engram/api/http/types';
-import type { ApiClient, ClusterHealth } from '@engram/api/client/api-client';
+import type { Wire } from '@engram/contract/wire';
+import type { ApiClient, ClusterHealth } from '@engram/contract/client/api-client';
 import { UsageError } from '@engram/common/usage-error';
-import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import { exitCodes, jsonText, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { withClient, withRemoteOptions } from '../connection/remote.js';
-import type { RemoteOptions } from '@engram/common/remote-options';
-import { renderTable } from '@engram/common/tables';
+import type { RemoteOptions } from '@engram/terminal/remote-options';
+import { renderTable } from '@engram/terminal/tables';
 
 interface CheckOptions extends RemoteOptions {
   readonly to: string;

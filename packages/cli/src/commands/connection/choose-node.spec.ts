@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { userDirectory } from '@engram/common/home-paths';
+import { userDirectory } from '@engram/terminal/home-paths';
 import { someOf } from '../../../../../tools/testing/test-tier.js';
 import { fakeCli, run } from '../../../test/fake-cli.js';
 import { chooseNode } from './choose-node.js';

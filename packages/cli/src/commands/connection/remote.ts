@@ -13,11 +13,11 @@ import {
   type LocalAccess,
 } from '@engram/api/access/local-access';
 import { isOfAgents } from '../../agents/own-certificate.js';
-import type { ApiClient, ApiClientOptions } from '@engram/api/client/api-client';
-import { print } from '@engram/common/terminal';
+import type { ApiClient, ApiClientOptions } from '@engram/contract/client/api-client';
+import { print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
-import { userDirectory } from '@engram/common/home-paths';
-import type { RemoteOptions } from '@engram/common/remote-options';
+import { userDirectory } from '@engram/terminal/home-paths';
+import type { RemoteOptions } from '@engram/terminal/remote-options';
 
 export const defaultUrl = 'http://127.0.0.1:7432';
 /** A node that was started here without further options has its data there. */
@@ -49,7 +49,7 @@ export async function withClient<T>(
   options: RemoteOptions,
   action: (client: ApiClient) => Promise<T>,
 ): Promise<T> {
-  const { ApiClient } = await import('@engram/api/client/api-client');
+  const { ApiClient } = await import('@engram/contract/client/api-client');
   const caFile = options.ca ?? (cli.env['ENGRAM_CA'] || undefined);
   const client = new ApiClient({
     ...(await accessOf(cli, options)),
@@ -134,7 +134,7 @@ async function isNodeOf(
   if (local.directory_id !== undefined) return local.directory_id === (await identityOf(directory));
   const access = await withCertificate(local).catch(() => undefined);
   if (access === undefined) return false;
-  const { ApiClient } = await import('@engram/api/client/api-client');
+  const { ApiClient } = await import('@engram/contract/client/api-client');
   const client = new ApiClient({ ...access, timeoutMs, signal });
   try {
     return await isSameDirectory((await client.status()).data_directory, directory);

@@ -1,5 +1,5 @@
 import { Option, type Command } from 'commander';
-import type { ApiClient } from '@engram/api/client/api-client';
+import type { ApiClient } from '@engram/contract/client/api-client';
 import type { Cli } from '../cli.js';
 import { UsageError } from '@engram/common/usage-error';
 import { withRemoteOptions } from '../connection/remote.js';

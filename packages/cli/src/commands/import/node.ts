@@ -1,8 +1,8 @@
 /** Connects an import to its node. */
 import { existsSync } from 'node:fs';
 import { EngramError } from '@engram/kernel';
-import type { ApiClient } from '@engram/api/client/api-client';
-import { harmless, print } from '@engram/common/terminal';
+import type { ApiClient } from '@engram/contract/client/api-client';
+import { harmless, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import type { ImportForm, ImportOptions } from '@engram/import/options';
 import { chooseNode, namesNode } from '../connection/choose-node.js';

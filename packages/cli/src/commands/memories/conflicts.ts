@@ -1,14 +1,14 @@
 import { conflictStrategies } from '@engram/memory/internal/choices';
 import { Argument, Option, type Command } from 'commander';
-import type { Wire } from '@engram/api/http/types';
-import type { ApiClient } from '@engram/api/client/api-client';
-import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import type { Wire } from '@engram/contract/wire';
+import type { ApiClient } from '@engram/contract/client/api-client';
+import { exitCodes, jsonText, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { defaultCommand } from '../default-command.js';
 import { withMemories } from '../connection/choose-node.js';
 import { readCount, withRemoteOptions } from '../connection/remote.js';
-import type { RemoteOptions } from '@engram/common/remote-options';
-import { renderTable } from '@engram/common/tables';
+import type { RemoteOptions } from '@engram/terminal/remote-options';
+import { renderTable } from '@engram/terminal/tables';
 import { localTime } from '../local-times.js';
 
 interface ConflictOptions extends RemoteOptions {

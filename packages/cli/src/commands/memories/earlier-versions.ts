@@ -1,8 +1,8 @@
 import { earlierVersionsOf } from '@engram/agents/corrections';
 import type { Copy } from '@engram/agents/repeats';
 import { withEarlierVersions } from '@engram/agents/what-a-forget-takes';
-import type { ApiClient, ListPage } from '@engram/api/client/api-client';
-import { copyOf, readsWith } from '@engram/api/client/node-search';
+import type { ApiClient, ListPage } from '@engram/contract/client/api-client';
+import { copyOf, readsWith } from '@engram/contract/client/node-search';
 
 type Listed = Parameters<ApiClient['list']>[0];
 

@@ -1,15 +1,15 @@
 /** The commands that remove many memories at once. Each counts first, and asks. */
-import type { Wire } from '@engram/api/http/types';
+import type { Wire } from '@engram/contract/wire';
 import { parseMatch, parseMetadataFilter, refuseComparisons } from '@engram/api/metadata-filter';
 import { optOutsIn } from '@engram/agents/opt-outs';
 import { originKeys } from '@engram/agents/origins';
 import { ownerFilters } from '@engram/agents/owners';
 import { unlessBug } from '@engram/agents/repeats';
 import { readSecretKey } from '@engram/api/access/secret-key';
-import { pagesOf } from '@engram/api/client/node-search';
-import type { ApiClient, ListPage } from '@engram/api/client/api-client';
+import { pagesOf } from '@engram/contract/client/node-search';
+import type { ApiClient, ListPage } from '@engram/contract/client/api-client';
 import { EngramError } from '@engram/kernel';
-import { ask, exitCodes, harmless, jsonText, print } from '@engram/common/terminal';
+import { ask, exitCodes, harmless, jsonText, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { UsageError } from '@engram/common/usage-error';
 import { earlierVersionsOfMatches } from './earlier-versions.js';
@@ -18,8 +18,8 @@ import { lookalikeFields, lookalikesLeftBy, printLookalikes } from './mentions.j
 import { refuseAmbiguousBounds } from './zoneless-bounds.js';
 import { withRetries } from '@engram/import/retry';
 import { counted } from '@engram/common/missing';
-import { Progress } from '@engram/common/progress';
-import type { RemoteOptions } from '@engram/common/remote-options';
+import { Progress } from '@engram/terminal/progress';
+import type { RemoteOptions } from '@engram/terminal/remote-options';
 
 export interface EraseOptions extends RemoteOptions {
   readonly dryRun?: boolean;

@@ -1,8 +1,8 @@
 /** Reads all memories of a cluster while nodes fail and recover. */
 import { EngramError } from '@engram/kernel';
 import { backoffMs } from '@engram/kernel/internal/timing';
-import type { Wire } from '@engram/api/http/types';
-import type { ApiClient } from '@engram/api/client/api-client';
+import type { Wire } from '@engram/contract/wire';
+import type { ApiClient } from '@engram/contract/client/api-client';
 import type { Cli } from '../cli.js';
 
 /** What could not be read. The export is complete when `missing` and `spaces` are empty. */

@@ -2,8 +2,8 @@
 import { textStart } from '@engram/kernel/internal/core';
 import type { MatchedWord } from '@engram/memory/internal/core';
 import stringWidth from 'string-width';
-import { styled } from '@engram/common/terminal';
-import { withoutTurns } from '@engram/common/tables';
+import { styled } from '@engram/terminal';
+import { withoutTurns } from '@engram/terminal/tables';
 
 export interface ExcerptOptions {
   readonly columns: number;

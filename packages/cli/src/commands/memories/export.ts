@@ -3,15 +3,15 @@ import { once } from 'node:events';
 import { finished } from 'node:stream/promises';
 import { removePath, replaceFile, syncName } from '@engram/kernel/internal/node';
 import type { Command } from 'commander';
-import type { Wire } from '@engram/api/http/types';
-import type { ApiClient } from '@engram/api/client/api-client';
-import { exitCodes, jsonText, print, printLine } from '@engram/common/terminal';
+import type { Wire } from '@engram/contract/wire';
+import type { ApiClient } from '@engram/contract/client/api-client';
+import { exitCodes, jsonText, print, printLine } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { everyMemory, spacesToRead, type Unread } from './every-memory.js';
 import { counted, describeMissing, firstOf } from '@engram/common/missing';
 import { withMemories } from '../connection/choose-node.js';
 import { withRemoteOptions } from '../connection/remote.js';
-import type { RemoteOptions } from '@engram/common/remote-options';
+import type { RemoteOptions } from '@engram/terminal/remote-options';
 
 interface ExportOptions extends RemoteOptions {
   readonly space?: string;
@@ -40,7 +40,7 @@ export async function exportMemories(
 ): Promise<number> {
   const list = (): Promise<Wire<'SpacesAnswer'>> => spacesToRead(client, space);
   const first = await list();
-  const { Progress } = await import('@engram/common/progress');
+  const { Progress } = await import('@engram/terminal/progress');
   const progress = new Progress(cli, {
     label: 'exporting',
     total: first.spaces.reduce((sum, { memories }) => sum + memories, 0),

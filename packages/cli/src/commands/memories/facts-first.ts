@@ -1,5 +1,5 @@
 /** The order in which agents get the hits of a recall: imported notes and chats do not bury what somebody has stated. */
-import type { Wire } from '@engram/api/http/types';
+import type { Wire } from '@engram/contract/wire';
 import { preferring, type Copy, type Hit } from '@engram/agents/repeats';
 
 type Answer = Wire<'RecallAnswer'>;

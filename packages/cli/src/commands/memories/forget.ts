@@ -1,5 +1,5 @@
 import { InvalidArgumentError, type Command } from 'commander';
-import type { ApiClient } from '@engram/api/client/api-client';
+import type { ApiClient } from '@engram/contract/client/api-client';
 import type { Cli } from '../cli.js';
 import type { ForgetMatchingOptions } from './erase.js';
 import { UsageError } from '@engram/common/usage-error';

@@ -1,13 +1,13 @@
 import { metadataKeys } from '@engram/memory/internal/choices';
 import type { Command } from 'commander';
-import type { Wire } from '@engram/api/http/types';
-import type { ApiClient, Consistency } from '@engram/api/client/api-client';
-import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import type { Wire } from '@engram/contract/wire';
+import type { ApiClient, Consistency } from '@engram/contract/client/api-client';
+import { exitCodes, jsonText, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { withMemories } from '../connection/choose-node.js';
 import { consistencyOption, withRemoteOptions } from '../connection/remote.js';
-import type { RemoteOptions } from '@engram/common/remote-options';
-import { oneLine } from '@engram/common/tables';
+import type { RemoteOptions } from '@engram/terminal/remote-options';
+import { oneLine } from '@engram/terminal/tables';
 import { localTime } from '../local-times.js';
 
 interface HistoryOptions extends RemoteOptions {

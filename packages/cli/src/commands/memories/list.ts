@@ -1,13 +1,13 @@
 import { InvalidArgumentError, Option, type Command } from 'commander';
-import type { ApiClient, Consistency, ListPage } from '@engram/api/client/api-client';
-import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import type { ApiClient, Consistency, ListPage } from '@engram/contract/client/api-client';
+import { exitCodes, jsonText, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { metadataFields, withFilterOptions, type FilterOptions } from './filters.js';
 import { withMemories } from '../connection/choose-node.js';
 import { consistencyOption, readCount, withRemoteOptions } from '../connection/remote.js';
-import type { RemoteOptions } from '@engram/common/remote-options';
+import type { RemoteOptions } from '@engram/terminal/remote-options';
 import { shownKey } from './shown-key.js';
-import { oneLine } from '@engram/common/tables';
+import { oneLine } from '@engram/terminal/tables';
 import { localMinute } from '../local-times.js';
 
 interface ListOptions extends RemoteOptions, FilterOptions {

@@ -4,12 +4,12 @@ import { inBatches } from '@engram/common/in-batches';
 import { isOfChat } from '@engram/agents/origins';
 import { callsAtOnce, lookalikesOf, unlessBug, type Copy } from '@engram/agents/repeats';
 import { maskedPart } from '@engram/agents/secrets';
-import { searchWith } from '@engram/api/client/node-search';
-import { harmless, print } from '@engram/common/terminal';
+import { searchWith } from '@engram/contract/client/node-search';
+import { harmless, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
-import type { ApiClient } from '@engram/api/client/api-client';
+import type { ApiClient } from '@engram/contract/client/api-client';
 import { forgetCommandFor, type Place } from '@engram/agents/forget-command';
-import { oneLine } from '@engram/common/tables';
+import { oneLine } from '@engram/terminal/tables';
 
 type Fact = Pick<Copy, 'id' | 'content'>;
 

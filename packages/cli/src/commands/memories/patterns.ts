@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
-import type { ApiClient } from '@engram/api/client/api-client';
-import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import type { ApiClient } from '@engram/contract/client/api-client';
+import { exitCodes, jsonText, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { withMemories } from '../connection/choose-node.js';
 import { readCount, withRemoteOptions } from '../connection/remote.js';
-import type { RemoteOptions } from '@engram/common/remote-options';
-import { oneLine, readableDuration, renderTable } from '@engram/common/tables';
+import type { RemoteOptions } from '@engram/terminal/remote-options';
+import { oneLine, readableDuration, renderTable } from '@engram/terminal/tables';
 import { localDay } from '../local-times.js';
 
 interface PatternsOptions extends RemoteOptions {

@@ -1,12 +1,12 @@
 import type { Command } from 'commander';
-import type { Wire } from '@engram/api/http/types';
-import type { ApiClient } from '@engram/api/client/api-client';
-import { exitCodes, harmless, jsonText, print } from '@engram/common/terminal';
+import type { Wire } from '@engram/contract/wire';
+import type { ApiClient } from '@engram/contract/client/api-client';
+import { exitCodes, harmless, jsonText, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { withMemories } from '../connection/choose-node.js';
 import { readDuration, withDefault, withRemoteOptions } from '../connection/remote.js';
-import type { RemoteOptions } from '@engram/common/remote-options';
-import { renderTable } from '@engram/common/tables';
+import type { RemoteOptions } from '@engram/terminal/remote-options';
+import { renderTable } from '@engram/terminal/tables';
 
 interface PurgeOptions extends RemoteOptions {
   readonly wait: number;

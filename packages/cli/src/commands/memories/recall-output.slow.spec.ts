@@ -1,5 +1,5 @@
 import { stripVTControlCharacters } from 'node:util';
-import type { Wire } from '@engram/api/http/types';
+import type { Wire } from '@engram/contract/wire';
 import { RoutedNodes } from '@engram/api/test/routed-nodes';
 import { EngramClient } from '@engram/client';
 import stringWidth from 'string-width';

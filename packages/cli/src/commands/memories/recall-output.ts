@@ -1,10 +1,10 @@
 /** The answer to a recall, for people. */
-import type { Wire } from '@engram/api/http/types';
+import type { Wire } from '@engram/contract/wire';
 import type { Cli } from '../cli.js';
 import { excerpt } from './excerpt.js';
 import { shownKey } from './shown-key.js';
 import { fittedTable, windowColumns } from '../output/fitted-table.js';
-import { readableDuration } from '@engram/common/tables';
+import { readableDuration } from '@engram/terminal/tables';
 import { localMinute } from '../local-times.js';
 
 type Answer = Wire<'RecallAnswer'>;

@@ -1,14 +1,14 @@
 import type { Command } from 'commander';
 import { parseMatch, parseMetadataFilter, refuseComparisons } from '@engram/api/metadata-filter';
-import type { Wire } from '@engram/api/http/types';
-import type { ApiClient } from '@engram/api/client/api-client';
-import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import type { Wire } from '@engram/contract/wire';
+import type { ApiClient } from '@engram/contract/client/api-client';
+import { exitCodes, jsonText, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { metadataFields, withFilterOptions, type FilterOptions } from './filters.js';
 import { describeMissing, firstOf, type MissingPart } from '@engram/common/missing';
 import { withMemories } from '../connection/choose-node.js';
 import { collect, readCount, readFraction, withRemoteOptions } from '../connection/remote.js';
-import type { RemoteOptions } from '@engram/common/remote-options';
+import type { RemoteOptions } from '@engram/terminal/remote-options';
 
 interface RecallOptions extends RemoteOptions, FilterOptions {
   readonly space?: readonly string[];

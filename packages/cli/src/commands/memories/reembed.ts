@@ -1,14 +1,14 @@
 import { EngramError } from '@engram/kernel';
 import type { Command } from 'commander';
-import { exitCodes, print } from '@engram/common/terminal';
+import { exitCodes, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { everyMemory, type Unread } from './every-memory.js';
 import { UsageError } from '@engram/common/usage-error';
 import { importFile } from '../import/import.js';
 import { withMemories } from '../connection/choose-node.js';
 import { withRemoteOptions } from '../connection/remote.js';
-import type { RemoteOptions } from '@engram/common/remote-options';
-import type { ApiClient } from '@engram/api/client/api-client';
+import type { RemoteOptions } from '@engram/terminal/remote-options';
+import type { ApiClient } from '@engram/contract/client/api-client';
 
 export function reembedCommand(program: Command, cli: Cli, exit: (code: number) => void): void {
   withRemoteOptions(program.command('reembed'))

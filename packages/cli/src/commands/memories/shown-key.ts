@@ -1,7 +1,7 @@
 import { metadataKeys } from '@engram/memory/internal/choices';
-import type { Wire } from '@engram/api/http/types';
+import type { Wire } from '@engram/contract/wire';
 import { UsageError } from '@engram/common/usage-error';
-import { oneLine } from '@engram/common/tables';
+import { oneLine } from '@engram/terminal/tables';
 
 /** The key of a memory as a cell of a table. Empty if it has none. */
 export function shownKey({ metadata }: Pick<Wire<'Memory'>, 'metadata'>): string {

@@ -1,9 +1,9 @@
 import { ackLevels, partitionPolicies } from '@engram/memory/internal/choices';
 import { EngramError } from '@engram/kernel';
 import { InvalidArgumentError, Option, type Command } from 'commander';
-import type { Wire } from '@engram/api/http/types';
-import type { ApiClient } from '@engram/api/client/api-client';
-import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import type { Wire } from '@engram/contract/wire';
+import type { ApiClient } from '@engram/contract/client/api-client';
+import { exitCodes, jsonText, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { defaultCommand } from '../default-command.js';
 import type { EraseOptions } from './erase.js';
@@ -11,8 +11,8 @@ import { describeMissing } from '@engram/common/missing';
 import { readCount } from '../connection/remote.js';
 import { withMemories } from '../connection/choose-node.js';
 import { withRemoteOptions } from '../connection/remote.js';
-import type { RemoteOptions } from '@engram/common/remote-options';
-import { readableBytes, renderTable } from '@engram/common/tables';
+import type { RemoteOptions } from '@engram/terminal/remote-options';
+import { readableBytes, renderTable } from '@engram/terminal/tables';
 
 interface ListOptions extends RemoteOptions {
   readonly limit?: number;

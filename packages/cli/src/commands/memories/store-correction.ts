@@ -3,11 +3,11 @@ import { EngramError as RuleError } from '@engram/client';
 import { EngramError } from '@engram/kernel';
 import { metadataKeys } from '@engram/memory/internal/choices';
 import { inheritedMetadata, inheritedTags } from '@engram/agents/corrections';
-import type { Wire } from '@engram/api/http/types';
+import type { Wire } from '@engram/contract/wire';
 import { correctPresentVersion, type Target } from '@engram/agents/present-version';
 import type { Copy } from '@engram/agents/repeats';
-import { readsWith } from '@engram/api/client/node-search';
-import type { ApiClient } from '@engram/api/client/api-client';
+import { readsWith } from '@engram/contract/client/node-search';
+import type { ApiClient } from '@engram/contract/client/api-client';
 import { digest } from '@engram/common/digest';
 import { idBesideKey, shownKey } from './shown-key.js';
 

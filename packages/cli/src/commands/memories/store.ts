@@ -3,18 +3,18 @@ import { EngramError } from '@engram/kernel';
 import { metadataKeys, pinnedTag } from '@engram/memory/internal/choices';
 import type { Command } from 'commander';
 import { refuseRoundedIntegers } from '@engram/common/exact-json';
-import type { Wire } from '@engram/api/http/types';
+import type { Wire } from '@engram/contract/wire';
 import { escapesOptOut, marksOfMemory } from '@engram/agents/opt-outs';
 import type { Copy } from '@engram/agents/repeats';
-import type { ApiClient } from '@engram/api/client/api-client';
-import { jsonText, print } from '@engram/common/terminal';
+import type { ApiClient } from '@engram/contract/client/api-client';
+import { jsonText, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { UsageError } from '@engram/common/usage-error';
 import { idBesideKey, shownKey } from './shown-key.js';
 import type { Stored } from './store-correction.js';
 import { withMemories } from '../connection/choose-node.js';
 import { collect, readFraction, withRemoteOptions } from '../connection/remote.js';
-import type { RemoteOptions } from '@engram/common/remote-options';
+import type { RemoteOptions } from '@engram/terminal/remote-options';
 import { localTime, readExpiryOption, readTimeOption } from '../local-times.js';
 
 interface StoreOptions extends RemoteOptions {
@@ -126,7 +126,7 @@ async function storeFromHere(
 async function isSeenElsewhere(cli: Cli, client: ApiClient, correction: Stored): Promise<boolean> {
   const [{ marksOfPlace }, { optOutsOf }, { unlessBug }] = await Promise.all([
     import('@engram/agents/projects/place-marks'),
-    import('@engram/api/client/node-search'),
+    import('@engram/contract/client/node-search'),
     import('@engram/agents/repeats'),
   ]);
   const marks = await marksOfPlace(cli);
@@ -139,7 +139,7 @@ async function copiesLeftBy(client: ApiClient, older: Copy, newer: Stored) {
   const [{ currentCopiesOf, textKey, unlessBug }, { searchWith }, { lookalikeFields, printLookalikes }] =
     await Promise.all([
       import('@engram/agents/repeats'),
-      import('@engram/api/client/node-search'),
+      import('@engram/contract/client/node-search'),
       import('./mentions.js'),
     ]);
   if (textKey(older.content) === textKey(newer.content)) return undefined;

@@ -1,8 +1,8 @@
 /** A recall with `--before` also finds what an agent has said before that time, and repeated since. */
-import type { Wire } from '@engram/api/http/types';
+import type { Wire } from '@engram/contract/wire';
 import { groupBy, hiddenOccurrences, occurrencesLimit } from '@engram/agents/repeats';
-import { copyOf, searchWith } from '@engram/api/client/node-search';
-import type { ApiClient } from '@engram/api/client/api-client';
+import { copyOf, searchWith } from '@engram/contract/client/node-search';
+import type { ApiClient } from '@engram/contract/client/api-client';
 import { defaultLimit } from './facts-first.js';
 
 type Answer = Wire<'RecallAnswer'>;

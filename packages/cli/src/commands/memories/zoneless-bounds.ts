@@ -4,7 +4,7 @@
  */
 import type { Match } from '@engram/memory';
 import { localZone, utc } from '@engram/common/zones';
-import type { ApiClient } from '@engram/api/client/api-client';
+import type { ApiClient } from '@engram/contract/client/api-client';
 import { localTime, timeIn } from '../local-times.js';
 import { UsageError } from '@engram/common/usage-error';
 

@@ -1,7 +1,7 @@
 import { EngramError } from '@engram/kernel';
 import { describeValue } from '@engram/kernel/internal/core';
 import { CommanderError } from 'commander';
-import { exitCodes, harmless, Interrupted, jsonText, OutputLost, print } from '@engram/common/terminal';
+import { exitCodes, harmless, Interrupted, jsonText, OutputLost, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { hintForPeople } from './hints.js';
 

@@ -1,7 +1,7 @@
 /** A table whose first column is a text, and which fits the window. */
 import { stripVTControlCharacters } from 'node:util';
 import type { MatchedWord } from '@engram/memory/internal/core';
-import { coloured, styled } from '@engram/common/terminal';
+import { coloured, styled } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { columnsOf, excerpt } from '../memories/excerpt.js';
 

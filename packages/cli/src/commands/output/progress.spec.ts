@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { fakeCli } from '../../../test/fake-cli.js';
-import { Progress } from '@engram/common/progress';
+import { Progress } from '@engram/terminal/progress';
 
 test('without a terminal, progress is printed every five seconds', () => {
   const cli = fakeCli();

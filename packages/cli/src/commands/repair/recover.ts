@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
-import { ask, exitCodes, jsonText, print } from '@engram/common/terminal';
+import { ask, exitCodes, jsonText, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { UsageError } from '@engram/common/usage-error';
 import type { LossReport } from './recover-files.js';
-import { renderTable } from '@engram/common/tables';
+import { renderTable } from '@engram/terminal/tables';
 
 interface SurveyOptions {
   readonly dataDir: string;

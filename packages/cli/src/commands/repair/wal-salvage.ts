@@ -2,10 +2,10 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { Command } from 'commander';
 import type { SalvageReport } from '@engram/replication';
-import { jsonText, print } from '@engram/common/terminal';
+import { jsonText, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { UsageError } from '@engram/common/usage-error';
-import { readableBytes } from '@engram/common/tables';
+import { readableBytes } from '@engram/terminal/tables';
 
 interface SalvageCommandOptions {
   readonly dataDir: string;

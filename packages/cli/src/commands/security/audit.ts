@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
-import type { Wire } from '@engram/api/http/types';
-import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import type { Wire } from '@engram/contract/wire';
+import { exitCodes, jsonText, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { defaultCommand } from '../default-command.js';
 import { readCount, withClient, withRemoteOptions } from '../connection/remote.js';
-import type { RemoteOptions } from '@engram/common/remote-options';
-import { renderTable } from '@engram/common/tables';
+import type { RemoteOptions } from '@engram/terminal/remote-options';
+import { renderTable } from '@engram/terminal/tables';
 
 interface ListOptions extends RemoteOptions {
   readonly limit?: number;

@@ -3,11 +3,11 @@ import { InvalidArgumentError } from 'commander';
 import { isClusterId, isNodeId } from '@engram/kernel/internal/core';
 import type { CertificateFacts } from '../../certs/describe-certificates.js';
 import type { NamedNode } from '../../certs/certificate-directory.js';
-import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import { exitCodes, jsonText, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { UsageError } from '@engram/common/usage-error';
 import { collect, readCount } from '../connection/remote.js';
-import { renderTable } from '@engram/common/tables';
+import { renderTable } from '@engram/terminal/tables';
 import { localDay } from '../local-times.js';
 
 interface CreateOptions {

@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
-import type { Wire } from '@engram/api/http/types';
-import { jsonText, print } from '@engram/common/terminal';
+import type { Wire } from '@engram/contract/wire';
+import { jsonText, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { withClient, withRemoteOptions } from '../connection/remote.js';
-import type { RemoteOptions } from '@engram/common/remote-options';
-import { renderTable } from '@engram/common/tables';
+import type { RemoteOptions } from '@engram/terminal/remote-options';
+import { renderTable } from '@engram/terminal/tables';
 
 interface ChangeOptions extends RemoteOptions {
   readonly force?: boolean;

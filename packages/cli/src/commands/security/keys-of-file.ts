@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { EngramError } from '@engram/kernel';
 import { generateKey, Keyring } from '@engram/swim';
-import type { Wire } from '@engram/api/http/types';
+import type { Wire } from '@engram/contract/wire';
 import { replacePrivateFile } from '../../certs/private-file.js';
 import { UsageError } from '@engram/common/usage-error';
 

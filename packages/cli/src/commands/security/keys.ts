@@ -1,14 +1,14 @@
 import { writeFile } from 'node:fs/promises';
 import { replaceFile, syncName } from '@engram/kernel/internal/node';
 import { InvalidArgumentError, Option, type Command } from 'commander';
-import { roleNames, type Role } from '@engram/api/access/roles';
-import type { Wire } from '@engram/api/http/types';
-import { jsonText, print } from '@engram/common/terminal';
+import { roleNames, type Role } from '@engram/contract/roles';
+import type { Wire } from '@engram/contract/wire';
+import { jsonText, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { defaultCommand } from '../default-command.js';
 import { collect, withClient, withRemoteOptions } from '../connection/remote.js';
-import type { RemoteOptions } from '@engram/common/remote-options';
-import { renderTable } from '@engram/common/tables';
+import type { RemoteOptions } from '@engram/terminal/remote-options';
+import { renderTable } from '@engram/terminal/tables';
 import { localDay, localMinute } from '../local-times.js';
 
 interface CreateOptions extends RemoteOptions {

@@ -3,12 +3,12 @@ import { InvalidArgumentError, type Command } from 'commander';
 import { gigabytes, measured, planCapacity, ramOfProcess, type Needs, type Plan } from '../../capacity/plan.js';
 import { slownessFrom } from '../../capacity/measured-file.js';
 import { defaultMaxMemories, parseSize } from '../../config/sizes.js';
-import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import { exitCodes, jsonText, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { UsageError } from '@engram/common/usage-error';
 import { readDuration, readFraction, withClient, withDefault, withRemoteOptions } from '../connection/remote.js';
-import type { RemoteOptions } from '@engram/common/remote-options';
-import { renderTable } from '@engram/common/tables';
+import type { RemoteOptions } from '@engram/terminal/remote-options';
+import { renderTable } from '@engram/terminal/tables';
 
 interface CapacityOptions extends RemoteOptions {
   readonly memories?: number;

@@ -6,9 +6,9 @@ import {
   type Flags,
   type LoadedConfig,
 } from '../../config/index.js';
-import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import { exitCodes, jsonText, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
-import { renderTable } from '@engram/common/tables';
+import { renderTable } from '@engram/terminal/tables';
 
 export interface CheckOptions extends Flags {
   readonly config?: string;

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { CheckOptions } from './check-config.js';
-import { print } from '@engram/common/terminal';
+import { print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { withStartFlags } from './start-flags.js';
 

@@ -1,6 +1,6 @@
 import { EngramError } from '@engram/kernel';
 import { expect, test } from 'vitest';
-import type { ApiClient } from '@engram/api/client/api-client';
+import type { ApiClient } from '@engram/contract/client/api-client';
 import { diagnostics } from './diagnostics.js';
 import { fakeCli } from '../../../test/fake-cli.js';
 

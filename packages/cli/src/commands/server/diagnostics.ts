@@ -4,12 +4,12 @@ import { arch, cpus, platform, release, totalmem } from 'node:os';
 import { EngramError } from '@engram/kernel';
 import type { Command } from 'commander';
 import { version } from '@engram/common/version';
-import type { Wire } from '@engram/api/http/types';
-import type { ApiClient } from '@engram/api/client/api-client';
-import { exitCodes, jsonText, print } from '@engram/common/terminal';
+import type { Wire } from '@engram/contract/wire';
+import type { ApiClient } from '@engram/contract/client/api-client';
+import { exitCodes, jsonText, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { withClient, withRemoteOptions } from '../connection/remote.js';
-import type { RemoteOptions } from '@engram/common/remote-options';
+import type { RemoteOptions } from '@engram/terminal/remote-options';
 
 interface DiagnosticsOptions extends RemoteOptions {
   readonly output?: string;

@@ -1,7 +1,7 @@
 import { mkdir } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { knownModels, modelRoles, type ModelNames, type ModelRole } from '@engram/api/models/model-names';
-import { print } from '@engram/common/terminal';
+import { print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { UsageError } from '@engram/common/usage-error';
 

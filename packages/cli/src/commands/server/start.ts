@@ -2,7 +2,7 @@ import { localShell, quoteCommand, stopSignals, type Shell, type StopSignal } fr
 import { Option, type Command } from 'commander';
 import type { Logger } from 'pino';
 import type { Flags, LoadedConfig } from '../../config/index.js';
-import { coloured, exitCodes, print } from '@engram/common/terminal';
+import { coloured, exitCodes, print } from '@engram/terminal';
 import type { Cli } from '../cli.js';
 import { readDuration } from '../connection/remote.js';
 import { withStartFlags } from './start-flags.js';

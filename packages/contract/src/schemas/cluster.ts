@@ -1,7 +1,7 @@
 /** The JSON schemas of the cluster routes. */
 import { clusterEventTypes } from '@engram/cluster/internal/membership';
 import { Type } from 'typebox';
-import { oneOf, ref, Time } from '../schemas.js';
+import { oneOf, ref, Time } from './shared.js';
 import { Service } from './service.js';
 
 export const Coordinator = Type.Object(

@@ -1,7 +1,7 @@
 /** The JSON schemas of the routes about a split network. */
 import { Type } from 'typebox';
-import { Coordinator } from '../cluster/schemas.js';
-import { oneOf } from '../schemas.js';
+import { Coordinator } from './cluster.js';
+import { oneOf } from './shared.js';
 
 const Node = Type.String({ description: 'A node id.' });
 const modes = ['read_write', 'provisional', 'read_only'] as const;

@@ -2,7 +2,7 @@
 import { followersMax } from '@engram/placement/internal/core';
 import { defaultReplicationOptions } from '@engram/replication/internal/core';
 import { Type } from 'typebox';
-import { oneOf } from '../schemas.js';
+import { oneOf } from './shared.js';
 
 const strategies = ['random', 'rack_aware', 'zone_aware'] as const;
 const Node = Type.String({ description: 'A node id.' });

@@ -1,6 +1,6 @@
 import { Type } from 'typebox';
-import { Durability, Id } from '../memories/schemas.js';
-import { ErrorDetail, oneOf, ref, SessionToken, Space, Time } from '../schemas.js';
+import { Durability, Id } from './memories.js';
+import { ErrorDetail, oneOf, ref, SessionToken, Space, Time } from './shared.js';
 
 const batchFields = {
   outcome: oneOf(['stored', 'already_stored', 'refused'], 'The outcome of the item.'),

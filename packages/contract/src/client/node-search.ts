@@ -1,6 +1,6 @@
 import { EngramError } from '@engram/kernel';
 import { Hiding } from '@engram/agents/hiding';
-import type { Wire } from '../http/types.js';
+import type { Wire } from '../wire.js';
 import { optOutsFor, type ListPage } from '@engram/agents/opt-outs';
 import { withoutLabels, type Project } from '@engram/agents/origins';
 import type { Copy, MemoryReads, Search } from '@engram/agents/repeats';

@@ -1,7 +1,7 @@
 import { conflictStrategies } from '@engram/memory';
 import { Type } from 'typebox';
-import { Memory } from '../memories/schemas.js';
-import { closed, oneOf, ref, Time } from '../schemas.js';
+import { Memory } from './memories.js';
+import { closed, oneOf, ref, Time } from './shared.js';
 
 export const Conflict = Type.Object(
   {

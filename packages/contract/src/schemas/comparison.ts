@@ -1,6 +1,6 @@
 /** The JSON schemas of the routes that say whether copies are equal. */
 import { Type } from 'typebox';
-import { ref } from '../schemas.js';
+import { ref } from './shared.js';
 
 const Node = Type.String({ description: 'A node id.' });
 

@@ -1,8 +1,8 @@
 import { ackLevels } from '@engram/memory';
 import { Type } from 'typebox';
-import { ClusterSummary } from '../cluster/schemas.js';
-import { Service } from '../cluster/service.js';
-import { oneOf, ref, Time } from '../schemas.js';
+import { ClusterSummary } from './cluster.js';
+import { Service } from './service.js';
+import { oneOf, ref, Time } from './shared.js';
 
 export const Health = Type.Object(
   {

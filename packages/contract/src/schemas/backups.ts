@@ -1,7 +1,7 @@
 /** The JSON schemas of the routes for backups and restores. */
 import { manifestName } from '@engram/backup/node';
 import { Type } from 'typebox';
-import { closed, oneOf, ref, Time } from '../schemas.js';
+import { closed, oneOf, ref, Time } from './shared.js';
 
 const BackupId = Type.String({
   pattern: '^\\d{8}T\\d{6}Z-[0-9a-f]{6}$',

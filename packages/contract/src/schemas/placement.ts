@@ -1,7 +1,7 @@
 /** The JSON schemas of placement and replication. */
 import { Type } from 'typebox';
-import { oneOf, ref } from '../schemas.js';
-import { missingSpaces } from '../spaces/schemas.js';
+import { oneOf, ref } from './shared.js';
+import { missingSpaces } from './spaces.js';
 
 const Node = Type.String({ description: 'A node id.' });
 

@@ -1,7 +1,7 @@
 import { ackLevels } from '@engram/memory';
 import { memoryLimits, metadataFilterLimits } from '@engram/memory/internal/core';
 import { Type } from 'typebox';
-import { closed, limitOf, oneOf, partialField, ref, Space, SpaceQuery, Time, Unit } from '../schemas.js';
+import { closed, limitOf, oneOf, partialField, ref, Space, SpaceQuery, Time, Unit } from './shared.js';
 
 /** The largest 32-bit float. */
 const float32Max = 3.4028234663852886e38;

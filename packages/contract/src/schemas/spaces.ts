@@ -1,8 +1,8 @@
 import { ackLevels, partitionPolicies } from '@engram/memory';
 import { Type } from 'typebox';
 import { samplesMax } from '@engram/agents/pattern-samples';
-import { Durability } from '../memories/schemas.js';
-import { closed, limitOf, oneOf, partialField, ref, Space, SpaceQuery, Time, Unit } from '../schemas.js';
+import { Durability } from './memories.js';
+import { closed, limitOf, oneOf, partialField, ref, Space, SpaceQuery, Time, Unit } from './shared.js';
 
 /** What `Patterns` and the patterns of a recall have in common. */
 export const patternProperties = {

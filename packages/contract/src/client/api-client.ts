@@ -10,7 +10,7 @@ import { incompatibleRelease } from '@engram/cluster/internal/incompatible-relea
 import { EngramError, errorCodes, type ErrorCode } from '@engram/kernel';
 import { withAnySignal } from '@engram/kernel/internal/node';
 import { partialHeader, sessionHeader, SessionTracker } from '@engram/rpc/internal/headers';
-import type { Wire } from '../http/types.js';
+import type { Wire } from '../wire.js';
 import { send, tlsFaultOf, trusted } from './tls-transport.js';
 
 /** An answer in which these fields may be absent. */

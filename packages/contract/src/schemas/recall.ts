@@ -12,9 +12,9 @@ import {
   Memory,
   memoryProperties,
   Tags,
-} from '../memories/schemas.js';
-import { closed, limitOf, oneOf, ref, spacePattern, SpaceQuery, Unit } from '../schemas.js';
-import { patternProperties } from '../spaces/schemas.js';
+} from './memories.js';
+import { closed, limitOf, oneOf, ref, spacePattern, SpaceQuery, Unit } from './shared.js';
+import { patternProperties } from './spaces.js';
 
 const Superseded = Type.Boolean({ description: 'Also find memories that another one supersedes.', default: false });
 

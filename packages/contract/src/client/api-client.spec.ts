@@ -4,7 +4,7 @@ import { EngramError } from '@engram/kernel';
 import { encodeSession } from '@engram/rpc/internal/node';
 import { afterEach, describe, expect, test } from 'vitest';
 import { ApiClient, type ApiClientOptions } from './api-client.js';
-import { Interrupted } from '@engram/common/terminal';
+import { Interrupted } from '@engram/terminal';
 
 const open: (ApiClient | Server)[] = [];
 afterEach(async () => {

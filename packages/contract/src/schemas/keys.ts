@@ -1,5 +1,5 @@
 import { Type, type Static } from 'typebox';
-import { permissions, roleNames, roles } from '../../access/roles.js';
+import { permissions, roleNames, roles } from '../roles.js';
 
 const Role = Type.Unsafe<(typeof roleNames)[number]>(
   Type.Union(

@@ -1,7 +1,7 @@
 import { Type } from 'typebox';
-import { After, Before, Durability, Id } from '../memories/schemas.js';
-import { Cue } from '../recall/schemas.js';
-import { closed, ref } from '../schemas.js';
+import { After, Before, Durability, Id } from './memories.js';
+import { Cue } from './recall.js';
+import { closed, ref } from './shared.js';
 
 export const ForgetMatching = Type.Object(
   {
