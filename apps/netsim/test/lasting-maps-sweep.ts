@@ -5,7 +5,8 @@ const help = `npm run sweep:lasting-maps -w @engram/netsim -- 1..300
 
 One machine with a shared map half fails and stays so, also through restarts and deploys. Writes must spread among the others,
 and reach each peer that is called reachable. A map that is called loaded must have the content.
-Gateways lack that map. In the end, the few holders of each tenant's map must repair a write that one of them has missed.`;
+A write that is called replicated must be at a peer. Gateways lack that map.
+In the end, the few holders of each tenant's map must repair a write that one of them has missed.`;
 
 // The maps warn of each silent peer and blocked port.
 process.removeAllListeners('warning');

@@ -29,6 +29,8 @@ class Pod extends SimulatedMachine {
   /** Why the latest start failed. */
   refusal = 'it is opening';
   readonly options: SharedMapOptions;
+  /** The maps of all its starts, whose content stays readable. */
+  readonly maps: { get(key: string): number | undefined }[] = [];
   readonly isGateway: boolean;
   readonly #trial: Trial;
 
@@ -78,6 +80,7 @@ class Pod extends SimulatedMachine {
       if (this.isGateway) return;
       const options = { ...this.options, swim };
       this.map = await (hasMerge ? openSharedMap<number>(Math.max, options) : openSharedMap(options));
+      this.maps.push(this.map);
     } catch (error) {
       if (!(error instanceof EngramError && error.retryable)) throw error;
       this.refusal = error.message;
@@ -94,6 +97,9 @@ class Trial extends Simulation {
   readonly pods: Pod[] = [];
   /** The workers and the gateways. */
   readonly members: Pod[] = [];
+
+  /** The writes whose `replicated()` has resolved in this round. */
+  readonly #replicated: { readonly pod: Pod; readonly writtenAtMs: number }[] = [];
 
   addPod(isGateway = false): void {
     const pod = new Pod(this, this.members.length + 1, isGateway);
@@ -139,20 +145,36 @@ class Trial extends Simulation {
     for (let ms = 0; ms < watchMsMax && !judge.isAtRest && judge.violations.length === 0; ms += roundMs) {
       for (const pod of this.pods) this.#write(pod);
       await this.run(roundMs);
+      this.#checkReplicated();
       for (const pod of this.pods) this.#check(pod, victim);
     }
   }
 
-  #write({ id, map, options }: Pod): void {
+  #write(pod: Pod): void {
+    const { id, map, options } = pod;
     if (!map) return;
     // A map that has used an actor sends no write before it is saved.
     if (this.hasMerge) map.actorFor(id);
-    map.set(id, this.nowMs);
+    const { nowMs } = this;
+    map.set(id, nowMs);
+    map.replicated().then(
+      () => this.#replicated.push({ pod, writtenAtMs: nowMs }),
+      ({ message }) => this.judge.failed(`confirmations at ${id}`, message),
+    );
     if (options.directory === undefined) return;
     map.saved().then(
       () => this.judge.served(`saves at ${id}`),
       ({ message }) => this.judge.failed(`saves at ${id}`, message),
     );
+  }
+
+  #checkReplicated(): void {
+    for (const { pod, writtenAtMs } of this.#replicated.splice(0)) {
+      const copies = this.pods.filter((other) => other !== pod).flatMap(({ maps }) => maps);
+      if (copies.some((map) => (map.get(pod.id) ?? 0) >= writtenAtMs))
+        this.judge.served(`confirmations at ${pod.id}`, writtenAtMs);
+      else this.judge.violations.push(`no peer has the replicated write of ${pod.id} at ${writtenAtMs} ms`);
+    }
   }
 
   #check(pod: Pod, victim: Pod | undefined): void {
@@ -163,6 +185,7 @@ class Trial extends Simulation {
     else judge.failed(content, pod.map ? 'it is missing' : pod.refusal);
     judge.checkClaim(content, status?.loaded === true);
     if (pod !== victim) judge.checkMajority([pod.options.directory ? [content, `saves at ${pod.id}`] : [content]]);
+    if (pod !== victim) judge.checkMajority([[`confirmations at ${pod.id}`]]);
     for (const other of this.pods.filter((each) => each !== pod)) {
       const writes = `writes from ${pod.id} to ${other.id}`;
       const writtenAtMs = other.map?.get(pod.id);

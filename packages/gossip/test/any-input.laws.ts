@@ -100,6 +100,20 @@ test('any ttl is refused, or leaves a map that peers and a restart can read', as
   expect(lasting.filter((key) => !again.has(key))).toEqual([]);
 });
 
+test.each([true, false])('any prefix finds exactly the keys that begin with it; with a merge: %s', async (hasMerge) => {
+  await using map = await (hasMerge ? openSharedMap(Math.max) : openSharedMap());
+  const inputs = await fc.sample(fc.tuple(anyText, anyJson), { numRuns: cases(200) });
+  for (const [at, [text, json]] of inputs.entries()) {
+    await attempt(() => void map.set(text, at));
+    if (at % 3 === 0) await attempt(() => map.delete(inputs[at >> 1][0]));
+    const prefix = text.slice(0, at % 4);
+    const expected = [...map.keys()].filter((key) => key.startsWith(prefix)).sort();
+    expect(Array.from(map.entries({ prefix }), ([key]) => key)).toEqual(expected);
+    expect([map.expiresAt(text), map.expiresAt(json)]).toEqual([undefined, undefined]);
+    if (typeof json !== 'string') expect(() => map.entries({ prefix: json })).toThrow('prefix');
+  }
+});
+
 test('the entry points refuse unknown options', async () => {
   const coreCalls = {
     GossipCore: (unknown) => new core.GossipCore(['tree'], { get() {}, merge() {} }, Random.fromSeed(1), unknown),
@@ -122,11 +136,13 @@ const callsOfBothKinds = (map) => ({
   set: (unknown) => map.set('key', 1, unknown),
   delete: (unknown) => map.delete('key', unknown),
   saved: (unknown) => map.saved(unknown),
+  replicated: (unknown) => map.replicated(unknown),
+  entries: (unknown) => map.entries(unknown),
   close: (unknown) => map.close(unknown),
   on: (unknown) => map.on('received', () => {}, unknown),
 });
 /** Only `openSharedMap` calls `start`. */
-const withoutOptions = ['start', 'get', 'has', 'keys', 'status', 'setPeers'];
+const withoutOptions = ['start', 'get', 'has', 'expiresAt', 'keys', 'status', 'setPeers'];
 
 test('a map with a merge refuses unknown options', async () => {
   await using map = await openSharedMap(Math.max);
@@ -136,5 +152,5 @@ test('a map with a merge refuses unknown options', async () => {
 
 test('a map without a merge refuses unknown options', async () => {
   await using map = await openSharedMap();
-  await expectUnknownOptionsRefused(map, callsOfBothKinds(map), [...withoutOptions, 'values', 'entries', 'forEach']);
+  await expectUnknownOptionsRefused(map, callsOfBothKinds(map), [...withoutOptions, 'values', 'forEach']);
 });

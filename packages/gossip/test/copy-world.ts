@@ -5,6 +5,7 @@ import { MapCore, type MapEffect, type MapEvent } from '../src/core/map-core.js'
 import { MapRecords } from '../src/core/map-records.js';
 import type { OpeningResult } from '../src/core/opening.js';
 import { codecOf } from '../src/node/value-codec.js';
+import { receivedEvent } from './received-event.js';
 
 /** A map of numbers in a `CopyWorld`. */
 export interface Process {
@@ -157,7 +158,7 @@ export class CopyWorld {
     this.#arrivals.set(link, atMs);
     after(this.#clock, atMs - this.nowMs, () => {
       if (receiver.driver.stopped || this.random.chance(this.lossRate)) return end('unanswered');
-      receiver.driver.dispatch({ kind: 'received', from, bytes });
+      receiver.driver.dispatch(receivedEvent(from, bytes));
       endAfter(1, this.random.chance(this.lossRate) ? 'unanswered' : 'delivered');
     });
   }

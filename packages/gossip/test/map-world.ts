@@ -4,6 +4,7 @@ import { neighboursOf } from '../src/core/holders.js';
 import { MapCore, type MapEffect, type MapEvent } from '../src/core/map-core.js';
 import { MapRecords } from '../src/core/map-records.js';
 import { codecOf } from '../src/node/value-codec.js';
+import { receivedEvent } from './received-event.js';
 
 export interface MapWorldOptions {
   readonly seed: number;
@@ -85,7 +86,7 @@ export class MapWorld {
     });
     env.datagrams.onReceive((address, bytes) => {
       const from = address.split(':')[0]!;
-      if (bytes[0] !== confirmation) driver.dispatch({ kind: 'received', from, bytes: bytes.subarray(2) });
+      if (bytes[0] !== confirmation) driver.dispatch(receivedEvent(from, bytes.subarray(2)));
       else if (inFlight.get(from)?.number === bytes[1]) pushed(from, true);
       if (bytes[0] === push) send(from, confirmation, bytes[1]!);
     });

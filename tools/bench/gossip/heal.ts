@@ -81,9 +81,9 @@ class Members {
         const handler = this.#handlers.get(to);
         if (!reaches(to)) throw new Error(`${to} is in the other half.`);
         if (!handler) throw new EngramError('route_not_found', `${to} has no map yet.`);
-        await Promise.resolve(handler(bytes, { from: name }));
+        const answer = await handler(bytes, { from: name });
         await wait(stepMs);
-        return new Uint8Array();
+        return answer ?? new Uint8Array();
       },
     };
   }

@@ -27,7 +27,7 @@ class ListedLink extends SwimLink {
   override readonly listsOthers = false as true;
 
   override start(listener: LinkListener): void {
-    super.start({ ...listener, peersChanged: (peers) => listener.peersChanged(peers, peers) });
+    super.start({ ...listener, peersChanged: ({ peers }) => listener.peersChanged({ peers, compared: peers }) });
   }
 }
 

@@ -179,9 +179,18 @@ export class World {
         const handler = other.handlers.get(topic);
         if (!handler) throw new Error('not open');
         const offered = index === this.olderProcess ? withoutField(bytes, 'clock') : bytes;
-        handler(this.hidesClocks ? withoutField(offered, 'askedAt') : offered, { from: swim.name });
+        const handled = handler(this.hidesClocks ? withoutField(offered, 'askedAt') : offered, { from: swim.name });
+        let answer: Uint8Array | undefined;
+        let isHandled = false;
+        void Promise.allSettled([handled]).then(([result]) => {
+          isHandled = true;
+          if (result.status === 'fulfilled') answer = result.value ?? new Uint8Array();
+        });
         await travel(other);
-        return new Uint8Array();
+        // A handler that waits for its turn has none if its process has crashed.
+        while (!isHandled && other.handlers.get(topic) === handler) await wait(5);
+        if (!answer) throw new Error('no answer');
+        return answer;
       },
     };
     const host = createHost(parts, { random: () => this.random.float(), randomUUID: () => `${this.random.uint32()}` });

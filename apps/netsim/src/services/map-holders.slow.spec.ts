@@ -14,6 +14,7 @@ class Member extends SimulatedMachine {
   /** Its messages to these members are lost. */
   losesTo = new Set<string>();
   cluster;
+  swimOptions;
 
   protected boot(env) {
     const { world, members } = this.cluster;
@@ -25,7 +26,14 @@ class Member extends SimulatedMachine {
     );
     env.clock.soon(async () => {
       const peers = [members[0].swimAddress];
-      this.swim = await createSwim({ cluster: 'shop', name: this.id, listen: this.swimAddress, peers, host });
+      this.swim = await createSwim({
+        cluster: 'shop',
+        name: this.id,
+        listen: this.swimAddress,
+        peers,
+        host,
+        ...this.swimOptions,
+      });
       await this.swim.join().catch(() => undefined);
     });
     return {};
@@ -55,10 +63,13 @@ class Cluster extends Simulation {
   members: Member[] = [];
 
   /** The members are sorted by name. */
-  static async of(count: number): Promise<Cluster> {
+  static async of(count: number, swimOptions: readonly object[] = []): Promise<Cluster> {
     const cluster = new Cluster(1, 0);
     for (let number = 1; number <= count; number++) {
-      const member = Object.assign(new Member(cluster.world, number, () => undefined), { cluster });
+      const member = Object.assign(new Member(cluster.world, number, () => undefined), {
+        cluster,
+        swimOptions: swimOptions[number - 1],
+      });
       cluster.members.push(member.switchOn());
     }
     await cluster.run(60_000, () => cluster.members.every(({ swim }) => swim?.members.reachable.length === count));
@@ -142,4 +153,16 @@ test('gateways hear of a worker when it opens, and get none of its writes', asyn
     await cluster.run(1_000);
   }
   expect([toGateways(), maps.map((map) => map.get('key'))]).toEqual([whileOpening, [29, 29, 29]]);
+});
+
+test('large values pass both ways between members whose swim has different limits', async () => {
+  const cluster = await Cluster.of(2, [{ protocol: { messageBytesMax: 4_000 } }]);
+  const maps = [await cluster.members[0].open(), await cluster.members[1].open()];
+  const reports = [];
+  for (const [at, map] of maps.entries()) {
+    map.on('peer-reported', (report) => reports.push(report));
+    map.set(`${at}`, 'x'.repeat(100_000));
+  }
+  await cluster.settle(Promise.all(maps.map((map) => map.replicated())), 5_000);
+  expect([maps.map(({ size }) => size), reports]).toEqual([[2, 2], []]);
 });

@@ -1,12 +1,12 @@
 import { instant } from '@engram/kernel';
 import { expect, test } from 'vitest';
 import { Contacts } from './contacts.js';
-import { copyMessageOf, textPart } from './copy-messages.js';
+import { offerOf } from './map-messages.js';
 
 const offer = { id: 'start', tree: 'records', phase: 'open', hasRecords: true } as const;
 
 test('a late response to an earlier question does not pass for a fresh offer', () => {
-  const contacts = new Contacts(false, 500);
+  const contacts = new Contacts('closing', 500);
   contacts.setPeers(new Set(['b']), instant(0));
   const [contact] = contacts.all;
   contacts.begin(contact, undefined, instant(2_000));
@@ -24,6 +24,5 @@ test.each([
   [['noon', 0, 2, 0], false],
   [null, false],
 ])('an offer with the clock %j is read: %s', (clock, isRead) => {
-  const part = textPart(JSON.stringify({ kind: 'offer', ...offer, clock }));
-  expect(copyMessageOf(part) !== undefined).toBe(isRead);
+  expect(offerOf({ ...offer, clock }) !== undefined).toBe(isRead);
 });

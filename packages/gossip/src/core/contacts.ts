@@ -1,6 +1,5 @@
-import { plusMs, type Instant } from '@engram/kernel';
-import { encodeAsk, type Offer } from './copy-messages.js';
-import type { Part } from './gossip-messages.js';
+import { plusMs, type EngramError, type Instant } from '@engram/kernel';
+import { encodeMapMessage, type MapMessage, type Offer } from './map-messages.js';
 import type { Transfer } from './transfer.js';
 
 /** What became of a message. */
@@ -37,8 +36,10 @@ export interface Contact {
   drops: number;
   /** Whether it has dropped enough requests to count as absent, unless it has also done something else. */
   hasNoBackend: boolean;
-  /** Whether it runs a release that makes no offers, or none with its clock. */
-  isTooOld: boolean;
+  /** Set if it runs a release with which this one cannot work. */
+  refusal: EngramError | undefined;
+  /** Whether it has declined records for good. */
+  hasDeclined: boolean;
   /** When it was first asked, has last made an offer, or its transfer has last advanced. */
   heardAt: Instant;
   /** An offer in response to an earlier question is out of date. */
@@ -50,6 +51,9 @@ export interface Contact {
   tries: number;
   nextAt: Instant | undefined;
 }
+
+/** Why a map asks its peers. A map that is `confirming` is open, and looks for a peer that has all its writes. */
+export type Purpose = 'opening' | 'confirming' | 'closing';
 
 /** How often a peer that is opening is asked whether it has finished. */
 const openerPollMs = 40;
@@ -73,8 +77,8 @@ export const wasThere = (contact: Contact): boolean =>
 
 /** Whether a request may still get a response, as far as the link can tell. */
 export function mayRespond(contact: Contact): boolean {
-  const { outcome, isListed, isTooOld } = contact;
-  if (!isListed || isTooOld) return false;
+  const { outcome, isListed, refusal } = contact;
+  if (!isListed || refusal) return false;
   return outcome !== 'absent' && outcome !== 'denied' && (outcome !== 'unreachable' || wasThere(contact));
 }
 
@@ -89,17 +93,17 @@ export class Contacts {
   /** The peers that are known to run, and that no connection reaches. So they are not merely busy. */
   routeless: ReadonlySet<string> = new Set();
   readonly #all = new Map<string, Contact>();
-  readonly #isOpening: boolean;
+  readonly #purpose: Purpose;
   readonly #answerMs: number;
   readonly #droppingMs: number;
   #calls: number;
 
-  constructor(isOpening: boolean, answerMs: number, isStrict = false) {
+  /** @param calls The highest number of a call so far. The outcome of an earlier call may still come. */
+  constructor(purpose: Purpose, answerMs: number, isStrict = false, calls = 0) {
     this.#droppingMs = isStrict ? strictDroppingMs : 0;
-    this.#isOpening = isOpening;
+    this.#purpose = purpose;
     this.#answerMs = answerMs;
-    // The outcome of a call of the opening may come while the map closes.
-    this.#calls = isOpening ? 0 : 2 ** 40;
+    this.#calls = calls;
   }
 
   get all(): readonly Contact[] {
@@ -109,7 +113,7 @@ export class Contacts {
   setPeers(names: ReadonlySet<string>, now: Instant): void {
     // A source that shuts down may leave the DNS before the copy has ended.
     for (const contact of this.#all.values())
-      contact.isListed = names.has(contact.name) || (this.#isOpening && contact.transfer !== undefined);
+      contact.isListed = names.has(contact.name) || (this.#purpose === 'opening' && contact.transfer !== undefined);
     for (const name of names)
       if (!this.#all.has(name))
         this.#all.set(name, {
@@ -120,7 +124,8 @@ export class Contacts {
           hasAccepted: false,
           drops: 0,
           hasNoBackend: false,
-          isTooOld: false,
+          refusal: undefined,
+          hasDeclined: false,
           heardAt: now,
           offersFrom: now,
           isListed: true,
@@ -147,21 +152,26 @@ export class Contacts {
     // The response to a repeated question.
     if (contact.transfer && offer.id === contact.offer?.id) return;
     contact.offer = offer;
-    contact.isTooOld = false;
+    contact.refusal = undefined;
     contact.transfer = undefined;
     this.#responded(contact, now, offer.phase === 'opening' ? openerPollMs : pollMs);
   }
 
-  refuseAsTooOld(name: string): void {
+  refuse(name: string, refusal: EngramError): void {
     const contact = this.#all.get(name);
-    if (contact && !contact.transfer) contact.isTooOld = true;
+    if (contact && !contact.transfer) contact.refusal = refusal;
+  }
+
+  declined(name: string): void {
+    const contact = this.#all.get(name);
+    if (contact) contact.hasDeclined = true;
   }
 
   /** Takes any other message of a transfer or a comparison. */
-  received(from: string, parts: readonly Part[], now: Instant): void {
+  received(from: string, message: MapMessage, now: Instant): void {
     const contact = this.#all.get(from);
     const transfer = contact?.transfer;
-    if (transfer && !transfer.isDone) this.#advance(contact, () => transfer.received(parts), now);
+    if (transfer && !transfer.isDone) this.#advance(contact, () => transfer.received(message), now);
   }
 
   called({ to, number }: Omit<Call, 'bytes'>, outcome: Outcome, now: Instant): void {
@@ -187,7 +197,7 @@ export class Contacts {
       contact.call = this.#calls;
       contact.tries += 1;
       contact.nextAt = undefined;
-      const bytes = contact.transfer?.request() ?? encodeAsk(this.#isOpening, now);
+      const bytes = contact.transfer?.request() ?? this.#ask(now);
       calls.push({ to: contact.name, bytes, number: this.#calls });
     }
     return calls;
@@ -202,6 +212,11 @@ export class Contacts {
       for (const at of times) if (next === undefined || at < next) next = at;
     }
     return next;
+  }
+
+  #ask(at: Instant): Uint8Array {
+    const forTime = this.#purpose === 'confirming' ? 'routine' : undefined;
+    return encodeMapMessage({ kind: 'ask', isOpening: this.#purpose === 'opening', at, forTime });
   }
 
   #advance(contact: Contact, step: () => boolean, now: Instant): void {

@@ -1,21 +1,24 @@
-import { msBetween, type Instant } from '@engram/kernel';
-import { Contacts, type Call, type Outcome } from './contacts.js';
-import { encodeCopy, type CopyMessage, type Offer } from './copy-messages.js';
-import type { Part } from './gossip-messages.js';
+import { msBetween, plusMs, type EngramError, type Instant } from '@engram/kernel';
+import { Contacts, type Call, type Outcome, type Purpose } from './contacts.js';
 import { Handover, type HandoverResult } from './handover.js';
 import { baseOf, type MapComparison } from './map-comparison.js';
+import { encodeMapMessage, type MapMessage, type Offer } from './map-messages.js';
 import { plainTree } from './map-trees.js';
 import { Opening, type OpeningResult } from './opening.js';
-import { encodeRoute, markOf } from './push-messages.js';
 import { StreamReader, StreamSource } from './record-stream.js';
 import type { Records } from './records.js';
+import { markOf, packRoute } from './routes.js';
 import type { SharedTime } from './shared-time.js';
 import type { MergeRecord, Transfer } from './transfer.js';
 import { FetchingWalk, GivingWalk, type Walked } from './tree-walk.js';
 
 export type CopyEffect =
   /** Send, and answer with `called`. */
-  ({ readonly kind: 'call' } & Call) | OpeningResult | ({ readonly kind: 'handed-over' } & HandoverResult);
+  | ({ readonly kind: 'call' } & Call)
+  | OpeningResult
+  /** A peer has all that this map had when `confirm` was called with this position. */
+  | { readonly kind: 'confirmed'; readonly upTo: number }
+  | ({ readonly kind: 'handed-over' } & HandoverResult);
 
 interface Parts {
   readonly self: string;
@@ -34,8 +37,10 @@ const openerMs = 2_000;
 const openersMax = 1_024;
 /** A receiver passes a handover on like a repair: to its neighbours, and with no spare copies. */
 const handoverHops = 3;
+/** Each task numbers its calls in a range of its own. */
+const callsPerTask = 2 ** 24;
 
-/** Copies a whole map: from a peer when this map opens, to a peer when it closes, and for peers that open. */
+/** Copies a whole map: from a peer when this map opens, to a peer when it closes or must know that its writes have arrived, and for peers that open. */
 export class Copies {
   phase: Offer['phase'] = 'open';
   /** The listed peers that have turned out to be this map. */
@@ -45,6 +50,11 @@ export class Copies {
   /** When each peer that is opening was last heard, the earliest first. */
   readonly #openers = new Map<string, Instant>();
   #task: { readonly contacts: Contacts; readonly decider: Opening | Handover } | undefined;
+  #tasks = 0;
+  /** Set while the task is a confirmation. */
+  #confirmsUpTo: number | undefined;
+  /** The pause after a confirmation that has found no peer. */
+  #pausedUntil: Instant | undefined;
   #hadRecords = false;
   #hasStreamed = false;
   #hasPeers = false;
@@ -66,10 +76,10 @@ export class Copies {
 
   /** The opening waits for the first list of peers. */
   open(): void {
-    const { id, records, answerMs } = this.#parts;
+    const { id, records } = this.#parts;
     // A merge loses no write, so such a map opens beside a stranger with another key, which is then reported, or a member that has just died.
     const isStrict = !records.trees.includes(plainTree);
-    const contacts = new Contacts(true, answerMs, isStrict);
+    const contacts = this.#contactsFor('opening', isStrict);
     const decider = new Opening(contacts, {
       id,
       tree: records.trees[0]!,
@@ -85,13 +95,24 @@ export class Copies {
   }
 
   close(peers: ReadonlySet<string>, now: Instant): void {
-    const { id, records, answerMs } = this.#parts;
-    const contacts = new Contacts(false, answerMs);
     const openers = new Set([...this.#openers].filter(([, at]) => msBetween(at, now) < openerMs).map(([name]) => name));
-    const walkTo = (): GivingWalk => this.#walkTo();
+    this.stopConfirming();
     this.phase = 'closing';
-    this.#task = { contacts, decider: new Handover(contacts, { id, tree: records.trees[0]!, openers, walkTo }) };
+    this.#beginHandover('closing', openers);
     this.setPeers(this.#hasRecords ? peers : new Set(), now);
+  }
+
+  /** Gives one of the peers all that it lacks, as a map does that closes. Does nothing while an earlier attempt lasts. */
+  confirm(upTo: number, peers: () => ReadonlySet<string>, now: Instant): void {
+    if (this.phase !== 'open' || this.#task || this.#pausedUntil !== undefined) return;
+    this.#confirmsUpTo = upTo;
+    this.#beginHandover('confirming', new Set());
+    this.setPeers(peers(), now);
+  }
+
+  stopConfirming(): void {
+    if (this.#confirmsUpTo !== undefined) this.#task = undefined;
+    this.#confirmsUpTo = undefined;
   }
 
   setPeers(peers: ReadonlySet<string>, now: Instant): void {
@@ -103,13 +124,13 @@ export class Copies {
     if (this.#task) this.#task.contacts.routeless = new Set(peers);
   }
 
-  /** Returns the response, if the message is a request. */
-  received(from: string, message: CopyMessage, parts: readonly Part[], now: Instant): Uint8Array | undefined {
+  /** Returns the response, if the message is a request. Any other may be the response to a request of a transfer. */
+  received(from: string, message: MapMessage, now: Instant): Uint8Array | undefined {
     if (message.kind === 'read' || (message.kind === 'ask' && message.isOpening)) this.#noteOpener(from, now);
     if (message.kind === 'ask') return this.#offer(message.at, now);
     if (message.kind === 'read')
       return this.#source.read(message.stream, message.page, now) ?? this.#offer(undefined, now);
-    if (message.kind !== 'offer') this.responded(from, parts, now);
+    if (message.kind !== 'offer') this.#task?.contacts.received(from, message, now);
     else {
       if (message.id === this.#parts.id) this.selves.add(from);
       this.#task?.contacts.offered(from, message, now);
@@ -117,13 +138,13 @@ export class Copies {
     return undefined;
   }
 
-  /** Takes what may be the response to a request of a transfer. */
-  responded(from: string, parts: readonly Part[], now: Instant): void {
-    this.#task?.contacts.received(from, parts, now);
+  refuse(peer: string, refusal: EngramError): void {
+    this.#task?.contacts.refuse(peer, refusal);
   }
 
-  refuseAsTooOld(peer: string): void {
-    this.#task?.contacts.refuseAsTooOld(peer);
+  /** A peer has refused records for good. */
+  declined(peer: string): void {
+    this.#task?.contacts.declined(peer);
   }
 
   called(call: Omit<Call, 'bytes'>, outcome: Outcome, now: Instant): void {
@@ -134,8 +155,19 @@ export class Copies {
   advance(now: Instant): readonly CopyEffect[] {
     this.#now = now;
     this.#source.forgetIdle(now);
+    if (this.#pausedUntil !== undefined && this.#pausedUntil <= now) this.#pausedUntil = undefined;
     if (!this.#task || !this.#hasPeers) return [];
     const result = this.#task.decider.decide(now);
+    const upTo = this.#confirmsUpTo;
+    if (upTo !== undefined && (this.#task.decider as Handover).heir !== undefined) {
+      this.stopConfirming();
+      return [{ kind: 'confirmed', upTo }];
+    }
+    if (upTo !== undefined && result) {
+      this.stopConfirming();
+      this.#pausedUntil = plusMs(now, this.#parts.answerMs);
+      return [];
+    }
     if (!result) return this.#task.contacts.take(now).map((call) => ({ kind: 'call', ...call }));
     this.#task = undefined;
     if (!('kind' in result)) return [{ kind: 'handed-over', ...result }];
@@ -147,14 +179,26 @@ export class Copies {
   }
 
   nextWake(): Instant | undefined {
-    return this.#task?.contacts.nextWake(this.#now, this.#task.decider.silencesMs);
+    return this.#task ? this.#task.contacts.nextWake(this.#now, this.#task.decider.silencesMs) : this.#pausedUntil;
+  }
+
+  #contactsFor(purpose: Purpose, isStrict = false): Contacts {
+    this.#tasks += 1;
+    return new Contacts(purpose, this.#parts.answerMs, isStrict, this.#tasks * callsPerTask);
+  }
+
+  #beginHandover(purpose: Purpose, openers: ReadonlySet<string>): void {
+    const { id, records } = this.#parts;
+    const contacts = this.#contactsFor(purpose);
+    const walkTo = (): GivingWalk => this.#walkTo();
+    this.#task = { contacts, decider: new Handover(contacts, { id, tree: records.trees[0]!, openers, walkTo }) };
   }
 
   #offer(askedAt: Instant | undefined, now: Instant): Uint8Array {
     const { id, records, time } = this.#parts;
     const { phase } = this;
     const decider = this.#task?.decider;
-    return encodeCopy({
+    return encodeMapMessage({
       kind: 'offer',
       id,
       tree: records.trees[0]!,
@@ -185,7 +229,7 @@ export class Copies {
   #walkTo(): GivingWalk {
     const { self, records, comparison, messageBytesMax } = this.#parts;
     return new GivingWalk(this.#walked(comparison.preferred), {
-      route: encodeRoute({ hops: handoverHops, covered: new Set([markOf(self)]) }),
+      route: packRoute({ hops: handoverHops, covered: new Set([markOf(self)]) }),
       bytesMax: messageBytesMax,
       recordOf: (tree, key) => [baseOf(tree), records.textOf(baseOf(tree), key)],
     });

@@ -5,7 +5,6 @@ import type { MapComparison } from './map-comparison.js';
 /** A message of a comparison or a walk. */
 export interface TreeMessage {
   readonly from: string;
-  readonly bytes: Uint8Array;
   readonly parts: readonly Part[];
   readonly isWalk: boolean;
   /** Whether it came with the mark of a step. */

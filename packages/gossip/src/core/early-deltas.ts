@@ -1,6 +1,6 @@
 import { plusMs, type Instant } from '@engram/kernel';
 import { nameOf, type RecordId } from './map-trees.js';
-import type { Route } from './push-messages.js';
+import type { Route } from './routes.js';
 
 export interface EarlyDelta extends RecordId {
   readonly json: string;

@@ -1,6 +1,7 @@
-import { isPlainArray } from '@engram/kernel/internal/core';
+import { isPlainArray, isVersionRange, type VersionRange } from '@engram/kernel/internal/core';
 import { withByteOrderMarks } from '@engram/kernel/internal/msgpack-texts';
 import { isBytes } from '@engram/kernel/internal/realms';
+import { isCount } from '@engram/kernel/internal/values';
 import { Packr } from '@engram/kernel/internal/packr';
 import { fanOut, type TreeNode } from './fingerprint-tree.js';
 
@@ -34,16 +35,24 @@ export type Part =
       readonly wanted: readonly { readonly node: TreeNode; readonly fingerprints: readonly bigint[] }[];
     };
 
-/** Must be raised when fingerprints or messages change. Peers with another version are reported, and not compared. */
-export const gossipVersion = 1;
+/** A change of the fingerprints, or a part that the receiver must understand, needs a new version. */
+export const comparisonVersions: VersionRange = { min: 1, max: 1 };
 
 const packr = new Packr({ useRecords: false });
-/** A part, its list of records, and one record. */
-const depthMax = 3;
+/** Leaves room for the fields of later releases. */
+const depthMax = 8;
 const kinds = ['root', 'equal', 'children', 'fingerprints', 'records'] as const;
+/** By kind, the place of the first further field. The first part of a message has the versions of its sender there. */
+const versionsAt = [3, 3, 5, 5, 4];
 
 /** Bytes of a message in addition to its parts. */
-export const messageBytesBeside = 8;
+export const messageBytesBeside = 12;
+
+export const packed = (items: readonly unknown[]): Uint8Array => packr.pack(items);
+
+/** Roots that no tree has, so that a comparison responds with the top of each tree. */
+export const probesOf = (trees: readonly string[]): readonly Part[] =>
+  trees.map((tree) => ({ kind: 'root', tree, root: '' }));
 
 export function encodePart(part: Part): Uint8Array {
   const number = kinds.indexOf(part.kind);
@@ -68,35 +77,71 @@ export function encodePart(part: Part): Uint8Array {
 
 /** Puts encoded parts into one message. */
 export function encodeMessage(parts: readonly Uint8Array[]): Uint8Array {
-  return packr.pack([gossipVersion, ...parts]);
+  return packr.pack([comparisonVersions.min, ...withVersions(parts, comparisonVersions)]);
 }
 
-/** Appends a part to a message that this process has encoded. */
-export function withPart(message: Uint8Array, part: Part): Uint8Array {
-  const [, ...parts] = packr.unpack(message) as Uint8Array[];
-  return encodeMessage([...parts, encodePart(part)]);
+/** Adds a range to the first of some encoded parts, as a further field. */
+export function withVersions(
+  [first, ...rest]: readonly Uint8Array[],
+  { min, max }: VersionRange,
+): readonly Uint8Array[] {
+  if (first === undefined) return [];
+  const field = packr.pack([min, max]);
+  const longer = new Uint8Array(first.length + field.length);
+  longer.set(first);
+  longer.set(field, first.length);
+  // The first byte of a short array counts its items.
+  longer[0]! += 1;
+  return [longer, ...rest];
+}
+
+/** The range that the first part of a message of this version tells, if any. */
+export function versionsIn(part: Uint8Array, version: number): VersionRange | undefined {
+  const items = unpacked(part) ?? [];
+  const field = items[versionsAt[items[0] as number] ?? -1];
+  const [min, max] = Array.isArray(field) ? (field as unknown[]) : [];
+  const range = { min, max };
+  return isVersionRange(range) && range.min <= version && version <= range.max ? range : undefined;
 }
 
 /** What came of decoding a message of another process. */
 export type Decoded =
-  { readonly kind: 'parts'; readonly parts: readonly Part[] } | { readonly kind: 'rejected'; readonly reason: string };
+  | { readonly kind: 'parts'; readonly parts: readonly Part[] }
+  | { readonly kind: 'other-version'; readonly versions: VersionRange }
+  | { readonly kind: 'rejected'; readonly reason: string };
 
 /** Decodes untrusted bytes. Never throws. */
 export function decodeMessage(bytes: Uint8Array): Decoded {
-  const items = unpacked(bytes);
-  if (items === undefined) return { kind: 'rejected', reason: 'it is not a message of this protocol' };
-  const [version, ...encoded] = items;
-  if (version !== gossipVersion)
-    return { kind: 'rejected', reason: `it has version ${String(version)}, and this process has ${gossipVersion}` };
-  const parts = encoded.map((part) => (isBytes(part) ? partOf(unpacked(part)) : undefined));
-  return parts.every((part) => part !== undefined)
-    ? { kind: 'parts', parts }
-    : { kind: 'rejected', reason: 'one of its parts cannot be read' };
+  const [version, ...encoded] = unpacked(bytes) ?? [];
+  if (!isCount(version)) return { kind: 'rejected', reason: 'it is not a message of this protocol' };
+  if (version < comparisonVersions.min || version > comparisonVersions.max) {
+    const told = isBytes(encoded[0]) ? versionsIn(encoded[0], version) : undefined;
+    return { kind: 'other-version', versions: told ?? { min: version, max: version } };
+  }
+  const parts = decodeParts(encoded);
+  return parts ? { kind: 'parts', parts } : { kind: 'rejected', reason: 'one of its parts cannot be read' };
 }
 
+/** Skips parts of unknown kinds, and items that are no parts. Undefined if a part is malformed. */
+export function decodeParts(encoded: readonly unknown[]): readonly Part[] | undefined {
+  const parts: Part[] = [];
+  for (const bytes of encoded) {
+    if (!isBytes(bytes)) continue;
+    const items = unpacked(bytes);
+    if (isCount(items?.[0]) && items[0] >= kinds.length) continue;
+    const part = partOf(items);
+    if (!part) return undefined;
+    parts.push(part);
+  }
+  return parts;
+}
+
+/** Whether the bytes have the form that messages of all versions have. */
+export const isMessage = (bytes: Uint8Array): boolean => isPlainArray(bytes, 0, depthMax);
+
 /** Undefined unless the bytes are one array of plain values. */
-function unpacked(bytes: Uint8Array): readonly unknown[] | undefined {
-  return isPlainArray(bytes, 0, depthMax) ? withByteOrderMarks(packr.unpack(bytes) as unknown[], bytes) : undefined;
+export function unpacked(bytes: Uint8Array): readonly unknown[] | undefined {
+  return isMessage(bytes) ? withByteOrderMarks(packr.unpack(bytes) as unknown[], bytes) : undefined;
 }
 
 function partOf(items: readonly unknown[] | undefined): Part | undefined {

@@ -84,9 +84,11 @@ describe('what a peer sends is not believed', () => {
     expect(world.messages).toBe(before);
   });
 
-  test('bytes that are no message are reported', () => {
+  test('bytes that are no message are reported, and another version once', () => {
     expect(heard(Uint8Array.of(1, 2, 3)).reports).toEqual(['n2: it is not a message of this protocol']);
-    expect(heard(Uint8Array.of(0x91, 9)).reports).toEqual(['n2: it has version 9, and this process has 1']);
+    expect(heard(Uint8Array.of(0x91, 9), 3).reports).toEqual([
+      'n2: n2 speaks version 9 of the protocol of @engram/gossip, and this process speaks version 1',
+    ]);
   });
 });
 

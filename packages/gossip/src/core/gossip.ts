@@ -1,9 +1,16 @@
 import { msBetween, OptionsError, plusMs, type Core, type Instant, type Random, type Wake } from '@engram/kernel';
-import { canonicalJson, checkOptions } from '@engram/kernel/internal/core';
+import { canonicalJson, checkOptions, versionRefusal, type VersionRange } from '@engram/kernel/internal/core';
 import { withDefaults } from '@engram/kernel/internal/defaults';
 import { backoffMs } from '@engram/kernel/internal/timing';
 import { fanOut, fingerprintOf, FingerprintTree, type TreeNode } from './fingerprint-tree.js';
-import { decodeMessage, encodeMessage, encodePart, messageBytesBeside, type Part } from './gossip-messages.js';
+import {
+  comparisonVersions,
+  decodeMessage,
+  encodeMessage,
+  encodePart,
+  messageBytesBeside,
+  type Part,
+} from './gossip-messages.js';
 
 /** Where the records are, and how two versions of one become one. */
 export interface GossipRecords<Value> {
@@ -60,6 +67,8 @@ interface Hooks {
   withholds(peer: string, tree: string, key: string): boolean;
   /** The number of changes that this process has written or was pushed so far. */
   writes(): number;
+  /** Puts encoded parts into a message of the map. */
+  encode(parts: readonly Uint8Array[]): Uint8Array;
 }
 
 /** A key that this process and a peer send to each other again and again. */
@@ -113,6 +122,7 @@ const disputesMax = 16;
 const reportedMs = 600_000;
 /** Maximum number of keys that one message makes this process look at. */
 const fingerprintsMax = 65_536;
+const refusedMax = 1_024;
 
 /**
  * Keeps sets of keyed records equal in several processes. Two processes compare the roots of their fingerprint trees, then
@@ -128,6 +138,8 @@ export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
   readonly #peers = new Map<string, Peer>();
   /** Keys whose merge does not end, by tree and key. */
   readonly #disputes = new Map<string, Dispute>();
+  /** The peers that were reported for their version, until they send a message that can be read. */
+  readonly #refused = new Set<string>();
   #effects: GossipEffect[] = [];
   /** About how many bytes of records answer the message at hand. */
   #answerBytes = 0;
@@ -170,7 +182,7 @@ export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
       case 'wake':
         break;
     }
-    for (const [name, peer] of this.#peers) if (peer.nextAt <= now) this.#begin(name, peer, now);
+    this.#beginDue(now);
     return this.#effects;
   }
 
@@ -183,6 +195,14 @@ export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
   /** @internal */
   treeOf(name: string): FingerprintTree {
     return this.#trees.get(name)!;
+  }
+
+  /** @internal Like the event `received`, for parts that a map has decoded. */
+  receivedParts(from: string, parts: readonly Part[], now: Instant): readonly GossipEffect[] {
+    this.#effects = [];
+    this.#exchange(from, parts, now);
+    this.#beginDue(now);
+    return this.#effects;
   }
 
   /** @internal Responds to the parts of a walk, which belong to no exchange. */
@@ -254,6 +274,10 @@ export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
     if (idle.length > 0) this.#random.pick(idle).nextAt = now;
   }
 
+  #beginDue(now: Instant): void {
+    for (const [name, peer] of this.#peers) if (peer.nextAt <= now) this.#begin(name, peer, now);
+  }
+
   #begin(name: string, peer: Peer, now: Instant): void {
     const { answerMs } = this.#options;
     const tries = (peer.waiting?.tries ?? 0) + 1;
@@ -300,12 +324,27 @@ export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
   #received(from: string, bytes: Uint8Array, now: Instant): void {
     const decoded = decodeMessage(bytes);
     if (decoded.kind === 'rejected') return this.#report(from, decoded.reason, now);
+    if (decoded.kind === 'other-version') return this.#refuseVersions(from, decoded.versions, now);
+    this.#refused.delete(from);
+    this.#exchange(from, decoded.parts, now);
+  }
+
+  #refuseVersions(from: string, versions: VersionRange, now: Instant): void {
+    if (this.#refused.has(from)) return;
+    if (this.#refused.size === refusedMax) this.#refused.clear();
+    this.#refused.add(from);
+    this.#report(from, versionRefusal('@engram/gossip', from, comparisonVersions, versions).message, now);
+  }
+
+  #exchange(from: string, parts: readonly Part[], now: Instant): void {
+    // All were of unknown kinds.
+    if (parts.length === 0) return;
     const peer = this.#peers.get(from);
     // An answer has arrived, so the exchange goes on.
     if (peer?.waiting) {
       peer.waiting = { since: now, tries: 1 };
       peer.nextAt = plusMs(now, this.#options.answerMs);
-      if (peer.awaitsTop && decoded.parts.some((part) => 'node' in part && part.node.level === 0)) {
+      if (peer.awaitsTop && parts.some((part) => 'node' in part && part.node.level === 0)) {
         peer.awaitsTop = false;
         // More records may be on their way, and would be fetched twice.
         if (peer.hasMoved) return void (peer.nextAt = plusMs(now, continuesMs));
@@ -314,17 +353,17 @@ export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
     const answers: Part[] = [];
     const before = [...this.#trees.values()].map(({ sum }) => sum);
     this.#answerBytes = 0;
-    for (const part of decoded.parts) {
+    for (const part of parts) {
       // The next exchange finds these differences again.
       if (part.kind === 'fingerprints' && this.#isAnswerFull) continue;
       const tree = this.#trees.get(part.tree);
       if (tree) answers.push(...this.#answer(from, part, tree, now));
     }
-    if (peer?.waiting) this.#countTraffic(peer, [...decoded.parts, ...answers]);
+    if (peer?.waiting) this.#countTraffic(peer, [...parts, ...answers]);
     // One equal tree does not end the exchange while another one differs.
-    if (decoded.parts.every(({ kind }) => kind === 'equal') && this.#effects.some(({ kind }) => kind === 'equal'))
+    if (parts.every(({ kind }) => kind === 'equal') && this.#effects.some(({ kind }) => kind === 'equal'))
       this.#equal(from, now);
-    if (peer?.waiting && !peer.awaitsTop && decoded.parts.some(({ kind }) => kind === 'records')) {
+    if (peer?.waiting && !peer.awaitsTop && parts.some(({ kind }) => kind === 'records')) {
       const hasChanged = [...this.#trees.values()].some(({ sum }, at) => sum !== before[at]);
       // Records that change nothing would come again and again.
       if (!hasChanged && answers.length === 0) this.#rest(peer, now);
@@ -525,7 +564,7 @@ export class GossipCore<Value> implements Core<GossipEvent, GossipEffect> {
     let bytes = messageBytesBeside;
     let messages = 0;
     const flush = (): void => {
-      this.#effects.push({ kind: 'send', to, bytes: encodeMessage(encoded) });
+      this.#effects.push({ kind: 'send', to, bytes: (this.hooks?.encode ?? encodeMessage)(encoded) });
       messages += 1;
       encoded = [];
       bytes = messageBytesBeside;

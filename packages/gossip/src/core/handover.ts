@@ -36,6 +36,7 @@ const patienceMs = 1_000;
  * | rechecked  | in `#given`, no offer       | heir if the same start is still open, and otherwise as its offer says    |
  * | heir       | `#heir`                     | final                                                                    |
  * | closing    | offer `closing`             | is no heir, and delays nothing                                           |
+ * | declining  | has refused a record        | is no heir, and delays nothing                                           |
  * | given up   | absent, or silent for 5 s   | delays nothing; without an heir, a silent one is named in the result     |
  */
 export class Handover {
@@ -51,10 +52,16 @@ export class Handover {
     this.#closer = closer;
   }
 
+  /** The peer that is open, and has all that this map had at the beginning. */
+  get heir(): string | undefined {
+    return this.#heir;
+  }
+
   /** Begins the transfers that are needed. Undefined while the handover goes on. */
   decide(now: Instant): HandoverResult | undefined {
     const { id, tree, openers } = this.#closer;
-    const peers = this.#contacts.all.filter(({ offer }) => !offer || (offer.id !== id && offer.tree === tree));
+    const others = this.#contacts.all.filter(({ offer }) => !offer || (offer.id !== id && offer.tree === tree));
+    const peers = others.filter(({ hasDeclined }) => !hasDeclined);
     for (const contact of peers) this.#checkHeir(contact, now);
     const alive = peers.filter((contact) => mayRespond(contact) && !isSilentFor(contact, closingSilenceMs, now));
     const staying = alive.filter(({ offer }) => offer?.phase === 'open');

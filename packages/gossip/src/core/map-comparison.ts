@@ -1,8 +1,9 @@
 import { plusMs, type Instant, type Random, type Wake } from '@engram/kernel';
 import type { DeltaPeers } from './delta-peers.js';
 import type { FingerprintTree } from './fingerprint-tree.js';
-import { encodeMessage, encodePart, type Part } from './gossip-messages.js';
+import type { Part } from './gossip-messages.js';
 import { GossipCore, type GossipEffect, type GossipEvent, type GossipOptions } from './gossip.js';
+import { encodeCompare } from './map-messages.js';
 import { collectedTree, mapTrees, type Change, type MapTree } from './map-trees.js';
 import { PacedPeers } from './paced-peers.js';
 import type { Records } from './records.js';
@@ -63,6 +64,7 @@ export class MapComparison {
         this.#hash(peers.takesDeltas(peer) === false ? records.trees : this.preferred, hashesPerTurn),
       withholds: (peer, tree, key) => !this.#isWalk && peers.withholds(peer, { tree: baseOf(tree), key }, this.#now),
       writes: () => this.writes,
+      encode: encodeCompare,
     };
   }
 
@@ -139,7 +141,6 @@ export class MapComparison {
   /** `isEqual` says that the message ends a comparison which found no difference. */
   received(
     from: string,
-    message: Uint8Array,
     all: readonly Part[],
     now: Instant,
   ): { readonly effects: readonly GossipEffect[]; readonly isEqual: boolean } {
@@ -152,10 +153,9 @@ export class MapComparison {
     const isSame =
       parts.length > 0 && parts.every((part) => 'root' in part && part.root === this.#core.root(part.tree));
     if (isSame) this.#peers.setInStep(from, true);
-    const bytes = parts.length === all.length ? message : encodeMessage(parts.map(encodePart));
     const isEqual = isSame && parts[0]!.kind === 'equal';
     if (isEqual) this.#paced.equal(from);
-    return { effects: [...this.#core.handle({ kind: 'received', from, bytes }, now), ...this.#admit(now)], isEqual };
+    return { effects: [...this.#core.receivedParts(from, parts, now), ...this.#admit(now)], isEqual };
   }
 
   nextWake(): Instant | undefined {

@@ -1,21 +1,28 @@
-import { plusMs, type Core, type Instant, type Random, type Wake } from '@engram/kernel';
+import { plusMs, type Core, type EngramError, type Instant, type Random, type Wake } from '@engram/kernel';
 import { isError } from '@engram/kernel/internal/realms';
+import { ClockExchange } from './clock-exchange.js';
 import type { Outcome } from './contacts.js';
 import { Copies, type CopyEffect } from './copies.js';
-import { copyMessageOf, encodeCopy, showsOldRelease, type CopyMessage } from './copy-messages.js';
 import { DeferredMessages, type TreeMessage } from './deferred-messages.js';
 import { DeltaPeers } from './delta-peers.js';
 import { EarlyDeltas } from './early-deltas.js';
-import { decodeMessage, type Part } from './gossip-messages.js';
+import type { Part } from './gossip-messages.js';
 import type { GossipEffect, GossipOptions } from './gossip.js';
 import type { Peers } from './holders.js';
 import { baseOf, earlier, MapComparison } from './map-comparison.js';
-import { isMapTree, plainTree, type Change, type MapTree, type RecordId } from './map-trees.js';
-import { encodeNotices, noticeOf, readTree, routeOf, type Notice, type Route } from './push-messages.js';
+import {
+  encodeMapMessage,
+  messageBytesMax,
+  withStepMark,
+  type Batch,
+  type MapMessage,
+  type Notice,
+} from './map-messages.js';
+import { isMapTree, plainTree, readTree, type Change, type MapTree, type RecordId } from './map-trees.js';
 import { PushQueue } from './push-queue.js';
 import type { Records } from './records.js';
+import type { Route } from './routes.js';
 import { otherTime, type SharedTime } from './shared-time.js';
-import { withoutStepMark, withStepMark } from './step-mark.js';
 
 export type MapEvent =
   /** Records were written by this process or have expired, or were read from its disk. */
@@ -25,9 +32,13 @@ export type MapEvent =
   /** The result of a `call`. */
   | { readonly kind: 'called'; readonly to: string; readonly number: number; readonly outcome: Outcome }
   | ({ readonly kind: 'peers' } & Peers)
-  | { readonly kind: 'received'; readonly from: string; readonly bytes: Uint8Array }
-  /** The result of a `push`. */
-  | { readonly kind: 'pushed'; readonly to: string; readonly isDelivered: boolean }
+  | { readonly kind: 'received'; readonly from: string; readonly message: MapMessage; readonly hasStepped: boolean }
+  /** The peer runs a release with which this one cannot work. */
+  | { readonly kind: 'refused'; readonly peer: string; readonly refusal: EngramError }
+  /** The result of a `push`. With `isAnswered`, the peer has taken it unless it has sent `declined` meanwhile. */
+  | { readonly kind: 'pushed'; readonly to: string; readonly isDelivered: boolean; readonly isAnswered?: boolean }
+  /** Whether a caller waits until a peer has the writes of this process. */
+  | { readonly kind: 'awaited'; readonly isAwaited: boolean }
   | { readonly kind: 'turn-ended' }
   /** The time of the map has changed, so peers may have records that had expired here. */
   | { readonly kind: 'time-changed' }
@@ -35,7 +46,12 @@ export type MapEvent =
   | { readonly kind: 'closing' };
 
 export type MapEffect =
-  | CopyEffect
+  | Exclude<CopyEffect, { kind: 'confirmed' }>
+  /** What became of the push that was just received. With `isLasting`, the same records would be declined again. */
+  | { readonly kind: 'push-taken' }
+  | { readonly kind: 'push-declined'; readonly isLasting: boolean }
+  /** `replicatedUpTo` has risen while it is awaited. */
+  | { readonly kind: 'replicated' }
   /** A message of the comparison, which may be lost. */
   | { readonly kind: 'send'; readonly to: string; readonly bytes: Uint8Array }
   /** Send, and answer with `pushed`. */
@@ -51,12 +67,6 @@ export type MapEffect =
 
 export const otherKindReason = (records: Records): string =>
   `its map of this name has ${records.trees.includes(plainTree) ? 'no merge, and this map has one' : 'a merge, and this map has none'}`;
-
-export const tooOldReason: string =
-  'it runs a release before 0.9.0; upgrade all processes to 0.9.0 first, or stop all and start the new release on each';
-
-const skewReason = (aheadMs: number): string =>
-  `its clock is at least ${Math.abs(aheadMs)} ms ${aheadMs > 0 ? 'ahead of' : 'behind'} that of this process. The map goes by one time in both, but a process that opens alone has only its own clock; synchronize the clocks`;
 
 const callersMax = 256;
 /** A comparison that brings more is a process catching up, and its peers probably have the records. */
@@ -82,6 +92,7 @@ export class MapCore implements Core<MapEvent, MapEffect> {
   readonly #deltaPeers = new DeltaPeers();
   readonly #early = new EarlyDeltas();
   readonly #time: SharedTime | undefined;
+  readonly #clocks: ClockExchange | undefined;
   readonly #queue: PushQueue;
   readonly #copies: Copies;
   #listed = new Set<string>();
@@ -101,6 +112,9 @@ export class MapCore implements Core<MapEvent, MapEffect> {
   /** The records that comparisons have brought without a pause. */
   #repairs: { readonly count: number; readonly until: Instant } | undefined;
   #awaitsTurn = false;
+  #isAwaited = false;
+  /** The number of records that merges have refused. */
+  #refusals = 0;
   #effects: MapEffect[] = [];
 
   /**
@@ -108,6 +122,8 @@ export class MapCore implements Core<MapEvent, MapEffect> {
    * @param time Is told the clocks of the peers. The driver reads it before each message.
    */
   constructor(self: string, records: Records, random: Random, options: GossipOptions = {}, time?: SharedTime) {
+    // Whatever the option says, each peer must take a full message.
+    const bytesMax = Math.min(options.messageBytesMax ?? 60_000, messageBytesMax / 2);
     this.#time = time;
     this.#self = self;
     this.#records = records;
@@ -117,7 +133,7 @@ export class MapCore implements Core<MapEvent, MapEffect> {
     this.#queue = new PushQueue(
       self,
       records.trees,
-      options.messageBytesMax ?? 60_000,
+      bytesMax,
       ({ tree, key }) => this.#records.textOf(tree, key),
       (peer) => this.#deltaPeers.takesDeltas(peer) === true,
     );
@@ -127,12 +143,13 @@ export class MapCore implements Core<MapEvent, MapEffect> {
       records,
       comparison: this.#comparison,
       time,
-      messageBytesMax: options.messageBytesMax ?? 60_000,
+      messageBytesMax: bytesMax,
       answerMs: options.answerMs ?? 500,
       mergerOf: (peer) => (tree, key, text) => {
         if (records.trees.includes(tree as MapTree)) this.#tryMerge(peer, tree, key, text, false);
       },
     });
+    this.#clocks = time && new ClockExchange(time, this.#copies);
   }
 
   /** Whether every peer that answers has confirmed every change. */
@@ -150,6 +167,16 @@ export class MapCore implements Core<MapEvent, MapEffect> {
     return this.#copies.selves.has(peer);
   }
 
+  /** The position after the last write of this process. */
+  get writtenUpTo(): number {
+    return this.#queue.writtenUpTo;
+  }
+
+  /** Each write before this position has reached a peer. */
+  get replicatedUpTo(): number {
+    return this.#queue.unconfirmedFrom;
+  }
+
   /** Number of changes that are queued for any peer. */
   get queued(): number {
     return this.#queue.length;
@@ -157,11 +184,13 @@ export class MapCore implements Core<MapEvent, MapEffect> {
 
   handle(event: MapEvent | Wake, now: Instant): readonly MapEffect[] {
     this.#effects = [];
+    const { replicatedUpTo } = this;
     // A lead that no message has caused comes from the file, or from a clock that went back.
     this.#checkStamps(this.#self, false);
     switch (event.kind) {
       case 'loaded':
         for (const change of event.changes) this.#comparison.loaded(change, true);
+        if (event.changes.length > 0) this.#queue.loaded();
         break;
       case 'opening':
         this.#copies.open();
@@ -187,11 +216,17 @@ export class MapCore implements Core<MapEvent, MapEffect> {
         if (this.#copies.phase === 'open') this.#compare({ kind: 'peers', peers: event.compared }, now);
         break;
       case 'received':
-        this.#received(event.from, event.bytes, now);
+        this.#received(event.from, event.message, event.hasStepped, now);
+        break;
+      case 'refused':
+        this.#copies.refuse(event.peer, event.refusal);
+        break;
+      case 'awaited':
+        this.#isAwaited = event.isAwaited;
         break;
       case 'pushed':
         if (event.isDelivered) {
-          if (this.#queue.confirm(event.to)) {
+          if (this.#queue.confirm(event.to, event.isAnswered)) {
             this.#deltaPeers.setInStep(event.to, false);
             this.#compareWith(event.to, now);
           }
@@ -219,15 +254,32 @@ export class MapCore implements Core<MapEvent, MapEffect> {
         this.#push(now);
         break;
     }
-    for (const peer of this.#time?.takeNews() ?? []) this.#askForTime(peer, 'news', now);
+    if (this.#clocks) this.#effects.push(...this.#clocks.takeNews(now));
+    this.#advanceCopies(now);
+    this.#seekConfirmation(now);
+    if (this.#isAwaited && this.replicatedUpTo > replicatedUpTo) this.#effects.push({ kind: 'replicated' });
+    return this.#withStepMarks(this.#effects);
+  }
+
+  #advanceCopies(now: Instant): void {
     for (const effect of this.#copies.advance(now)) {
-      this.#effects.push(effect);
+      if (effect.kind === 'confirmed') this.#queue.confirmUpTo(effect.upTo);
+      else this.#effects.push(effect);
+      if (effect.kind === 'handed-over' && effect.heir !== undefined) this.#queue.confirmUpTo(Infinity);
       if (effect.kind !== 'opened') continue;
       // What only the file had goes to the peers now. A comparison that just hands records over does not reach `equal` by itself.
       this.#mayFollowUp = new Set(this.#compared);
       this.#compare({ kind: 'peers', peers: this.#compared }, now);
     }
-    return this.#withStepMarks(this.#effects);
+  }
+
+  /** Pushes confirm writes. If each peer has missed one of them, a walk finds out what that peer lacks. */
+  #seekConfirmation(now: Instant): void {
+    if (!this.#isAwaited || this.replicatedUpTo === Infinity) return this.#copies.stopConfirming();
+    this.#queue.awaitConfirmation();
+    if (!this.#queue.needsWalk) return;
+    this.#copies.confirm(this.writtenUpTo, () => new Set(this.peers).difference(this.#absent), now);
+    this.#advanceCopies(now);
   }
 
   #withStepMarks(effects: readonly MapEffect[]): readonly MapEffect[] {
@@ -255,81 +307,75 @@ export class MapCore implements Core<MapEvent, MapEffect> {
 
   #updateTargets(now: Instant): void {
     const targets = new Set(this.peers);
-    // A process that only lists this one is no source: it may be the one that waits for this map.
-    this.#copies.setPeers(this.#copies.phase === 'opening' ? this.#listed : targets, now);
     const holders = targets.difference(this.#absent);
+    // A process that only lists this one is no source: it may be the one that waits for this map.
+    const contacts = { opening: this.#listed, open: holders, closing: targets };
+    this.#copies.setPeers(contacts[this.#copies.phase], now);
     this.#queue.setPeers(holders);
     this.#deltaPeers.keepOnly(holders);
     this.#time?.keepOnly(holders);
   }
 
-  #received(from: string, message: Uint8Array, now: Instant): void {
-    const all = partsOf(message);
-    const unmarked = withoutStepMark(all);
-    const hasStepped = unmarked !== undefined;
-    const { bytes, parts } = unmarked ?? { bytes: message, parts: all };
+  #received(from: string, message: MapMessage, hasStepped: boolean, now: Instant): void {
     if (this.#queue.heardFrom(from)) this.#awaitTurn();
-    const copy = copyMessageOf(parts[0]);
-    const offersNoTime = this.#time !== undefined && copy?.kind === 'offer' && copy.clock === undefined;
-    if (offersNoTime || showsOldRelease(parts)) {
-      this.#effects.push({ kind: 'peer-reported', peer: from, reason: tooOldReason });
-      return this.#copies.refuseAsTooOld(from);
-    }
-    this.#shareTime(from, copy, hasStepped, now);
+    if (this.#clocks) this.#effects.push(...this.#clocks.received(from, message, hasStepped, now));
     this.#mergeFrom(from, hasStepped);
-    if (routeOf(parts[0])) return this.#receivedPush(from, parts, now);
-    if (!copy && this.#isOfOtherKind(parts))
-      return void this.#effects.push({ kind: 'peer-reported', peer: from, reason: otherKindReason(this.#records) });
-    if (copy?.kind === 'ask' ? copy.isOpening : !copy && parts[0]?.kind === 'root') this.#calledBy(from, now);
-    if (noticeOf(parts[0])) return this.#receivedNotices(from, parts);
-    if (copy?.kind === 'walk') return this.#deferOrRespond({ from, bytes, parts, isWalk: true, hasStepped }, now);
-    if (copy || this.#copies.phase !== 'open') {
-      const response = copy ? this.#copies.received(from, copy, parts, now) : this.#copies.responded(from, parts, now);
-      if (response) this.#effects.push({ kind: 'send', to: from, bytes: response });
-      return this.#copied(from, copy === undefined, now);
+    switch (message.kind) {
+      case 'push':
+        return this.#receivedPush(from, message.batches, now);
+      case 'declined':
+        this.#queue.decline(from);
+        if (message.isLasting) this.#copies.declined(from);
+        return;
+      case 'notices':
+        this.#calledBy(from, now);
+        return this.#receivedNotices(from, message.notices);
+      case 'walk':
+        return this.#deferOrRespond({ from, parts: message.parts, isWalk: true, hasStepped }, now);
+      case 'compare':
+        return this.#receivedParts(from, message.parts, hasStepped, now);
+      case 'ask':
+        if (message.isOpening) this.#calledBy(from, now);
+        return this.#receivedCopy(from, message, now);
+      case 'offer':
+        if (this.#copies.phase === 'open') this.#checkKind(from, message.tree);
+        return this.#receivedCopy(from, message, now);
+      case 'read':
+      case 'page':
+        return this.#receivedCopy(from, message, now);
+      case 'versions':
     }
-    // A comparison would fetch what the next pushes bring. The process that began it tries again.
-    if (this.#burst && now < this.#burst.until && now < plusMs(this.#burst.since, burstMaxMs)) return;
-    this.#deferOrRespond({ from, bytes, parts, isWalk: false, hasStepped }, now);
   }
 
-  /** A peer is asked for its clock when it sends something, so a quiet map needs no timer for that. */
-  #shareTime(from: string, copy: CopyMessage | undefined, hasStepped: boolean, now: Instant): void {
-    const time = this.#time;
-    if (!time || this.isSelf(from)) return;
-    const isClosing =
-      copy?.kind === 'ask' ? !copy.isOpening && !copy.forTime : copy?.kind === 'offer' && copy.phase === 'closing';
-    if (isClosing && this.#copies.phase !== 'opening') return time.forget(from);
-    if (copy?.kind !== 'offer') {
-      const hasNews = copy?.kind === 'ask' && (copy.isOpening || copy.forTime === 'news');
-      if (time.asks(from, hasNews, now, hasStepped)) this.#askForTime(from, 'routine', now);
-      return;
-    }
-    if (copy.id === this.#copies.id) return time.forget(from);
-    if (!copy.clock || typeof copy.askedAt !== 'number') return;
-    const aheadMs = time.heard(from, copy.askedAt, copy.clock, now);
-    if (aheadMs === undefined) return;
-    this.#effects.push({ kind: 'peer-reported', peer: from, reason: skewReason(aheadMs), subject: 'clock' });
+  #receivedParts(from: string, parts: readonly Part[], hasStepped: boolean, now: Instant): void {
+    const [first] = parts;
+    if (!first || !this.#checkKind(from, baseOf(first.tree))) return;
+    if (first.kind === 'root') this.#calledBy(from, now);
+    if (this.#copies.phase !== 'open') return this.#receivedCopy(from, { kind: 'compare', parts }, now);
+    // A walk that confirms writes takes any description of the peer's trees, and merges nothing.
+    this.#copies.received(from, { kind: 'compare', parts }, now);
+    // A comparison would fetch what the next pushes bring. The process that began it tries again.
+    if (this.#burst && now < this.#burst.until && now < plusMs(this.#burst.since, burstMaxMs)) return;
+    this.#deferOrRespond({ from, parts, isWalk: false, hasStepped }, now);
   }
 
   #mergeFrom(peer: string, hasStepped: boolean): void {
     if (this.#time) this.#records.basis = hasStepped ? otherTime : this.#time.basisOf(peer);
   }
 
-  #askForTime(to: string, forTime: 'routine' | 'news', at: Instant): void {
-    if (this.#copies.phase === 'closing') return;
-    this.#effects.push({ kind: 'send', to, bytes: encodeCopy({ kind: 'ask', isOpening: false, at, forTime }) });
+  /** Returns false, and reports the peer, if the tree belongs to the other kind of map. */
+  #checkKind(peer: string, tree: string): boolean {
+    if (!isMapTree(tree) || this.#records.trees.includes(tree)) return true;
+    this.#effects.push({ kind: 'peer-reported', peer, reason: otherKindReason(this.#records) });
+    return false;
   }
 
-  #isOfOtherKind([first]: readonly Part[]): boolean {
-    const tree = first && baseOf(first.tree);
-    return isMapTree(tree) && !this.#records.trees.includes(tree);
-  }
-
-  /** Takes what a transfer has merged. Its peers have those records, so they are not passed on. */
-  #copied(from: string, isWalked: boolean, now: Instant): void {
+  /** The peers have the records that a transfer merges, so these are not passed on. */
+  #receivedCopy(from: string, message: MapMessage, now: Instant): void {
+    const response = this.#copies.received(from, message, now);
+    if (response) this.#effects.push({ kind: 'send', to: from, bytes: response });
     const records = this.#records.takeChanges();
-    for (const change of records) this.#comparison.loaded(change, isWalked);
+    for (const change of records) this.#comparison.loaded(change, message.kind === 'compare');
     this.#checkMerges(from);
     if (records.length > 0) this.#effects.push({ kind: 'merged', from, records });
     this.#retryEarly(records, now);
@@ -344,15 +390,15 @@ export class MapCore implements Core<MapEvent, MapEffect> {
       this.#respond(message, now);
   }
 
-  #respond({ from, bytes, parts, isWalk, hasStepped }: TreeMessage, now: Instant): void {
+  #respond({ from, parts, isWalk, hasStepped }: TreeMessage, now: Instant): void {
     this.#mergeFrom(from, hasStepped);
     if (isWalk) this.#perform(this.#comparison.respondToWalk(from, parts, now));
-    else this.#receivedComparison(from, bytes, parts, now);
+    else this.#receivedComparison(from, parts, now);
   }
 
-  #receivedComparison(from: string, bytes: Uint8Array, parts: readonly Part[], now: Instant): void {
+  #receivedComparison(from: string, parts: readonly Part[], now: Instant): void {
     const tookDeltas = this.#deltaPeers.takesDeltas(from);
-    const { effects, isEqual } = this.#comparison.received(from, bytes, parts, now);
+    const { effects, isEqual } = this.#comparison.received(from, parts, now);
     this.#perform(effects);
     this.#checkMerges(from);
     const records = this.#records.takeChanges();
@@ -410,12 +456,13 @@ export class MapCore implements Core<MapEvent, MapEffect> {
   }
 
   #notify(to: string, notices: readonly Notice[]): void {
-    if (this.#records.hasDeltas) this.#effects.push({ kind: 'send', to, bytes: encodeNotices(notices) });
+    if (!this.#records.hasDeltas) return;
+    this.#effects.push({ kind: 'send', to, bytes: encodeMapMessage({ kind: 'notices', notices }) });
   }
 
-  #receivedNotices(from: string, parts: readonly Part[]): void {
+  #receivedNotices(from: string, notices: readonly Notice[]): void {
     this.#deltaPeers.learn(from, true);
-    for (const notice of parts.map(noticeOf)) {
+    for (const notice of notices) {
       if (typeof notice === 'object' && this.#records.trees.includes(notice.tree)) this.#queue.resend(notice, from);
       if (notice !== 'hello') continue;
       this.#deltaPeers.setInStep(from, false);
@@ -440,7 +487,8 @@ export class MapCore implements Core<MapEvent, MapEffect> {
     this.#updateTargets(now);
   }
 
-  #receivedPush(from: string, parts: readonly Part[], now: Instant): void {
+  #receivedPush(from: string, batches: readonly Batch[], now: Instant): void {
+    const parts = batches.flatMap((batch) => batch.parts);
     const isBurst =
       parts.reduce((sum, part) => sum + (part.kind === 'records' ? part.records.length : 0), 0) >= burstRecordsMin;
     if (isBurst) {
@@ -450,21 +498,32 @@ export class MapCore implements Core<MapEvent, MapEffect> {
       // In case the writer cannot reach it.
       if (this.#queue.successor !== undefined) this.#followUps.set(this.#queue.successor, plusMs(now, afterBurstMs));
     }
-    let route!: Route;
     const records: Change[] = [];
+    const refusals = this.#refusals;
     let couldBeDelta = false;
-    for (const part of parts) {
-      route = routeOf(part) ?? route;
-      const { tree, isDelta = false } = readTree(part.tree) ?? {};
-      if (part.kind !== 'records' || tree === undefined || !this.#records.trees.includes(tree)) continue;
-      for (const [key, json] of part.records)
-        if (!this.#merge(from, tree, key, json, isDelta)) this.#early.add({ tree, key, json, from, route }, now);
-      this.#checkStamps(from, route.hops === 0);
-      for (const change of this.#passOn(from, route, isBurst, now)) {
-        records.push(change);
-        couldBeDelta ||= !isDelta && change.delta !== undefined;
+    let hasEarlyDelta = false;
+    for (const { route, parts: partsOfBatch } of batches)
+      for (const part of partsOfBatch) {
+        if (part.kind !== 'records') continue;
+        const { tree, isDelta = false } = readTree(part.tree) ?? {};
+        if (tree === undefined || !this.#checkKind(from, tree)) {
+          this.#refusals += 1;
+          continue;
+        }
+        for (const [key, json] of part.records) {
+          if (this.#merge(from, tree, key, json, isDelta)) continue;
+          this.#early.add({ tree, key, json, from, route }, now);
+          hasEarlyDelta = true;
+        }
+        this.#checkStamps(from, route.hops === 0);
+        for (const change of this.#passOn(from, route, isBurst, now)) {
+          records.push(change);
+          couldBeDelta ||= !isDelta && change.delta !== undefined;
+        }
       }
-    }
+    const isLasting = this.#refusals > refusals;
+    const isTaken = !isLasting && !hasEarlyDelta && this.#copies.phase === 'open';
+    this.#effects.push(isTaken ? { kind: 'push-taken' } : { kind: 'push-declined', isLasting });
     this.#checkMerges(from);
     if (couldBeDelta && this.#deltaPeers.takesDeltas(from) !== false) this.#notify(from, ['welcome']);
     if (records.length > 0) this.#effects.push({ kind: 'merged', from, records });
@@ -493,6 +552,7 @@ export class MapCore implements Core<MapEvent, MapEffect> {
     } catch (error) {
       const reason = `its record ${key} was refused: ${isError(error) ? error.message : String(error)}`;
       this.#effects.push({ kind: 'peer-reported', peer: from, reason });
+      this.#refusals += 1;
       return true;
     }
   }
@@ -535,8 +595,3 @@ export class MapCore implements Core<MapEvent, MapEffect> {
 }
 
 const isNews = ({ isDropped, isQuiet }: Change): boolean => !isDropped && !isQuiet;
-
-function partsOf(bytes: Uint8Array): readonly Part[] {
-  const decoded = decodeMessage(bytes);
-  return decoded.kind === 'parts' ? decoded.parts : [];
-}

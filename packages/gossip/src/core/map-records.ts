@@ -14,10 +14,11 @@ import {
   type MapTree,
 } from './map-trees.js';
 import { OrderedLargeMap } from './ordered-large-map.js';
-import { markOf } from './push-messages.js';
 import { RecentKeys } from './recent-keys.js';
 import type { Records } from './records.js';
+import { markOf } from './routes.js';
 import { clockSkewMsMax, type Basis } from './shared-time.js';
+import { SortedKeys } from './sorted-keys.js';
 import { StoredActor } from './stored-actor.js';
 
 /** A key that leaves a marker. */
@@ -59,6 +60,8 @@ export class MapRecords<Value> implements Records {
   readonly #views = new OrderedLargeMap<Value>();
   /** Keys that a slower clock may still show. */
   readonly #justExpired = new RecentKeys(clockSkewMsMax);
+  /** The keys that have a value, from the first search for a prefix on. */
+  #sorted: SortedKeys | undefined;
   #size = 0;
   #changes: Change[] = [];
   #regainedKey: string | undefined;
@@ -131,6 +134,17 @@ export class MapRecords<Value> implements Records {
   *entries(): IterableIterator<readonly [key: string, value: Value]> {
     for (const [key, { value }] of this.#slots) if (value !== undefined && !this.#views.has(key)) yield [key, value];
     yield* this.#views;
+  }
+
+  keysWithPrefix(prefix: string): IterableIterator<string> {
+    this.#sorted ??= new SortedKeys(Array.from(this.entries(), ([key]) => key));
+    return this.#sorted.withPrefix(prefix);
+  }
+
+  /** When the last part of a key that has a value ends, by the time of the map. Infinity if one has no deadline. */
+  endOf(key: string): number {
+    if (this.#slots.get(key)?.value !== undefined) return Infinity;
+    return Math.max(...this.#creations.of(key).map(({ expiresAt }) => expiresAt || Infinity));
   }
 
   /** The record as it is exchanged and stored, or with a digest in the place of its value. */
@@ -396,6 +410,8 @@ export class MapRecords<Value> implements Records {
     if (creations.length > 0) this.#views.set(key, value!);
     else this.#views.delete(key);
     this.#size += (value === undefined ? 0 : 1) - (before === undefined ? 0 : 1);
+    if (before === undefined && value !== undefined) this.#sorted?.add(key);
+    if (before !== undefined && value === undefined) this.#sorted?.delete(key);
   }
 
   /** Frozen. If the user's merge refuses two values that were valid apart, every process shows the older one. */

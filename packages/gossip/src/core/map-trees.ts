@@ -29,6 +29,16 @@ const allTrees: readonly unknown[] = [...mapTrees, ...lastWriteTrees];
 
 export const isMapTree = (tree: unknown): tree is MapTree => allTrees.includes(tree);
 
+/** Deltas travel as the records of a tree of their own, and only to peers that are known to take them. */
+export const deltaTreeOf = (tree: MapTree): string => `${tree}+`;
+
+/** Undefined for a tree that this release does not know. */
+export function readTree(name: string): { readonly tree: MapTree; readonly isDelta: boolean } | undefined {
+  const isDelta = name.endsWith('+');
+  const tree = isDelta ? name.slice(0, -1) : name;
+  return isMapTree(tree) ? { tree, isDelta } : undefined;
+}
+
 export interface RecordId {
   readonly tree: MapTree;
   readonly key: string;

@@ -1,11 +1,6 @@
-import { instant, Random } from '@engram/kernel';
 import { expect, test } from 'vitest';
 import { CopyWorld, keysOf } from '../../test/copy-world.js';
-import { encodeAsk } from './copy-messages.js';
-import { encodeMessage, encodePart } from './gossip-messages.js';
-import { GossipCore } from './gossip.js';
 import { LastWriteRecords } from './last-write/last-write-records.js';
-import { plainTree } from './map-trees.js';
 
 function worldWith(keys = 300) {
   const world = new CopyWorld();
@@ -185,26 +180,4 @@ test.each([
   const { opening } = world.open('new', { peers: ['old'], records: new LastWriteRecords('0000000002') });
   expect(opening).toMatchObject({ kind: 'opened', source });
   expect(opening.atMs).toBeGreaterThanOrEqual(19_000);
-});
-
-/** What a peer that knows only comparisons responds. */
-function comparedWith(bytes: Uint8Array): Uint8Array {
-  const core = new GossipCore([plainTree], { get: () => undefined, merge: () => undefined }, Random.fromSeed(1));
-  return core.handle({ kind: 'received', from: 'new', bytes }, instant(0))[0].bytes;
-}
-
-test.each([
-  ['refuses a peer that takes its question for a comparison', encodeAsk(true), { cause: 'too-old', peer: 'old' }],
-  [
-    'does not refuse a peer for its late response to a comparison',
-    encodeMessage([encodePart({ kind: 'root', tree: plainTree, root: 'another' })]),
-    { kind: 'opened', size: 300 },
-  ],
-])('the opening %s', (_name, request, result) => {
-  const { world, old } = worldWith();
-  old.busyUntilMs = 1_000;
-  const opener = world.start('new', { peers: ['old'] });
-  opener.driver.dispatch({ kind: 'received', from: 'old', bytes: comparedWith(request) });
-  world.until(() => opener.opening);
-  expect(opener.opening).toMatchObject(result);
 });

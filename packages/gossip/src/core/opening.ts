@@ -1,4 +1,4 @@
-import type { Instant } from '@engram/kernel';
+import type { EngramError, Instant } from '@engram/kernel';
 import { isAdvancing, isSilentFor, mayRespond, wasThere, type Contact, type Contacts } from './contacts.js';
 import type { Transfer } from './transfer.js';
 
@@ -12,7 +12,8 @@ export type OpeningResult =
     }
   | { readonly kind: 'not-opened'; readonly peer: string; readonly cause: OpeningFailure };
 
-export type OpeningFailure = 'silent' | 'gone' | 'denied' | 'other-kind' | 'too-old';
+/** An error says why the release of the peer is refused. */
+export type OpeningFailure = 'silent' | 'gone' | 'denied' | 'other-kind' | EngramError;
 
 export interface Opener {
   readonly id: string;
@@ -114,7 +115,7 @@ export class Opening {
   /** Why a peer that is no source keeps this map from opening without a copy. */
   #causeAt(contact: Contact, countsUnlisted: boolean, now: Instant): OpeningFailure | undefined {
     const { name, offer, outcome, isListed } = contact;
-    if (contact.isTooOld) return 'too-old';
+    if (contact.refusal) return contact.refusal;
     if (offer && offer.tree !== this.#opener.tree) return 'other-kind';
     if (outcome === 'denied') return 'denied';
     const isThere = (isListed || countsUnlisted) && (wasThere(contact) || outcome === undefined);

@@ -2,8 +2,8 @@
 import { instant } from '@engram/kernel';
 import { expect, test } from 'vitest';
 import { Contacts, type Contact } from './contacts.js';
-import type { Offer } from './copy-messages.js';
 import { Handover } from './handover.js';
+import type { Offer } from './map-messages.js';
 import { Opening } from './opening.js';
 
 const now = instant(0);
@@ -11,7 +11,7 @@ const self = { id: 'self', tree: 'map' };
 const newTransfer = () => ({ isDone: false, progress: 0 }) as never;
 
 function contactsWith(offer: Partial<Offer>, state: Partial<Contact> = {}): Contacts {
-  const contacts = new Contacts(true, 100);
+  const contacts = new Contacts('opening', 100);
   contacts.setPeers(new Set(['first', 'second']), now);
   const usual = { tree: 'map', phase: 'open', hasRecords: true } as const;
   contacts.offered('first', { ...usual, id: '1', ...offer }, now);

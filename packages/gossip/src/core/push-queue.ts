@@ -1,17 +1,19 @@
 import { plusMs, type Instant } from '@engram/kernel';
 import { utf8Length } from '@engram/kernel/internal/core';
 import { backoffMs } from '@engram/kernel/internal/timing';
-import { encodeMessage, encodePart } from './gossip-messages.js';
-import { collectedTree, type Change, type MapTree, type RecordId } from './map-trees.js';
-import { deltaTreeOf, encodeRoute, markOf, type Route } from './push-messages.js';
+import { encodePart } from './gossip-messages.js';
+import { encodePush } from './map-messages.js';
+import { collectedTree, deltaTreeOf, type Change, type MapTree, type RecordId } from './map-trees.js';
+import { bytesOfRoute, markOf, packRoute, type PackedRoute, type Route } from './routes.js';
 
 /** Changes that go to the same peers. */
 interface Batch {
-  readonly route: Uint8Array;
+  readonly route: PackedRoute;
   readonly targets: ReadonlySet<string>;
 }
 
 interface Entry extends RecordId {
+  readonly position: number;
   readonly batch: Batch;
   readonly delta: string | undefined;
   /** The JSON of the whole record, kept for the next peer if it is small. */
@@ -35,6 +37,12 @@ interface Peer {
   cursor: number;
   /** Where the cursor goes when the push in flight is confirmed. */
   sentUpTo: number | undefined;
+  /** It has taken every push from this position up to the cursor. */
+  takenFrom: number;
+  /** Whether it has declined the push in flight. */
+  hasDeclined: boolean;
+  /** Whether the push in flight reached the end of the queue. */
+  isLastPush: boolean;
   failures: number;
   retryAt: Instant | undefined;
   /** Entries were dropped before it got them. */
@@ -63,6 +71,8 @@ const spareHopsMax = 2;
  *
  * All peers read one queue of keys, with one push in flight each. A slow peer therefore gets larger pushes and skips
  * values that were overwritten.
+ *
+ * Invariant: each write of this process before `unconfirmedFrom`, or a later one to its record, has been taken by a peer.
  */
 export class PushQueue {
   readonly #self: string;
@@ -82,6 +92,10 @@ export class PushQueue {
   #own: Batch | undefined;
   /** The end of the queue when the map began to close. */
   #lastEnd: number | undefined;
+  #writtenUpTo = 0;
+  #unconfirmedFrom = Infinity;
+  /** While a caller waits, no entry before this position is skipped for one after it. So a peer that passes it has all before. */
+  #barrier: number | undefined;
 
   constructor(
     self: string,
@@ -110,6 +124,22 @@ export class PushQueue {
     );
   }
 
+  /** The position after the last write of this process. */
+  get writtenUpTo(): number {
+    return this.#writtenUpTo;
+  }
+
+  /** Infinity if all writes are confirmed. */
+  get unconfirmedFrom(): number {
+    return this.#unconfirmedFrom;
+  }
+
+  /** Whether there are peers, but each has missed or declined a write that is unconfirmed, or does not answer. */
+  get needsWalk(): boolean {
+    const mayConfirm = ({ takenFrom, failures }: Peer): boolean => takenFrom <= this.#unconfirmedFrom && failures === 0;
+    return this.#unconfirmedFrom !== Infinity && this.#peers.size > 0 && !this.#peers.values().some(mayConfirm);
+  }
+
   /** The peer after this process, by name. */
   get successor(): string | undefined {
     return this.#successor;
@@ -127,6 +157,9 @@ export class PushQueue {
           mark: markOf(name),
           cursor: this.#end,
           sentUpTo: undefined,
+          takenFrom: this.#end,
+          hasDeclined: false,
+          isLastPush: false,
           failures: 0,
           retryAt: undefined,
           isBehind: false,
@@ -143,9 +176,28 @@ export class PushQueue {
 
   /** Queues a write of this process. */
   write(change: Change): void {
-    if (this.#peers.size === 0) return;
+    if (this.#peers.size === 0) return this.#writeUnsent();
     this.#own ??= this.#batchOf(0, new Set(), [...this.#peers.keys()]);
+    this.#unconfirmedFrom = Math.min(this.#unconfirmedFrom, this.#end);
     this.#append(change, this.#own);
+    this.#writtenUpTo = this.#end;
+  }
+
+  /** The records of the file come before all positions, and no push has them. */
+  loaded(): void {
+    this.#unconfirmedFrom = -1;
+  }
+
+  /** A peer is known to have all writes before this position. */
+  confirmUpTo(position: number): void {
+    const next = position >= this.#writtenUpTo ? Infinity : position;
+    this.#unconfirmedFrom = Math.max(this.#unconfirmedFrom, next);
+    if (this.#barrier !== undefined && this.#barrier <= this.#unconfirmedFrom) this.#barrier = undefined;
+  }
+
+  /** Makes sure that the writes so far get confirmed, however fast later ones replace them. */
+  awaitConfirmation(): void {
+    if (this.#unconfirmedFrom !== Infinity) this.#barrier ??= this.#end;
   }
 
   /** Queues a whole record for a peer that asks for it. */
@@ -186,12 +238,24 @@ export class PushQueue {
     return pushes;
   }
 
-  /** Returns whether the peer has missed changes, and needs a comparison. */
-  confirm(name: string): boolean {
+  /** The peer has not taken all of the push in flight. */
+  decline(name: string): void {
+    const peer = this.#peers.get(name);
+    if (peer?.sentUpTo !== undefined) peer.hasDeclined = true;
+  }
+
+  /**
+   * Returns whether the peer has missed changes, and needs a comparison.
+   *
+   * @param isAnswered Whether the peer would have declined a push that it has not taken.
+   */
+  confirm(name: string, isAnswered = false): boolean {
     const peer = this.#peers.get(name);
     if (peer?.sentUpTo === undefined) return false;
     const { isBehind } = peer;
     peer.cursor = Math.max(peer.cursor, peer.sentUpTo);
+    if (!isAnswered || peer.hasDeclined) peer.takenFrom = peer.cursor;
+    this.#confirmBy(peer);
     peer.sentUpTo = undefined;
     peer.failures = 0;
     peer.isBehind = false;
@@ -207,6 +271,7 @@ export class PushQueue {
     peer.retryAt = plusMs(now, backoffMs(peer.failures - 1, firstRetryMs, retryMsMax));
     if (peer.failures < failuresMax) return false;
     peer.cursor = this.#end;
+    peer.takenFrom = this.#end;
     peer.isBehind = true;
     this.#own = undefined;
     return true;
@@ -234,11 +299,26 @@ export class PushQueue {
     return next;
   }
 
+  /** A write without peers takes a position too, which every later peer has missed. */
+  #writeUnsent(): void {
+    if (this.#entries.length > 0) this.#dropBefore(this.#end);
+    this.#unconfirmedFrom = Math.min(this.#unconfirmedFrom, this.#end);
+    this.#start += 1;
+    this.#writtenUpTo = this.#end;
+  }
+
+  /** A push that was cut off may have skipped an entry for a later one of the same record. */
+  #confirmBy({ takenFrom, cursor, isLastPush }: Peer): void {
+    if (takenFrom > this.#unconfirmedFrom) return;
+    if (isLastPush) this.confirmUpTo(cursor);
+    else if (this.#barrier !== undefined && this.#barrier <= cursor) this.confirmUpTo(this.#barrier);
+  }
+
   #batchOf(hops: number, covered: Set<string>, targets: readonly string[]): Batch {
     covered.add(markOf(this.#self));
     // A peer that does not answer is not named, so that the others try to reach it.
     for (const peer of targets.map((name) => this.#peers.get(name)!)) if (peer.failures < 2) covered.add(peer.mark);
-    return { route: encodeRoute({ hops, covered }), targets: new Set(targets) };
+    return { route: packRoute({ hops, covered }), targets: new Set(targets) };
   }
 
   #append({ tree, key, delta }: Change, batch: Batch): void {
@@ -247,7 +327,8 @@ export class PushQueue {
     const earlier = latest.get(key);
     if (earlier?.batch === batch && earlier.delta === undefined) return;
     const kept = this.#deltasLength < deltasLengthMax ? delta : undefined;
-    const entry = { tree, key, batch, delta: kept, json: undefined, next: undefined, packed: undefined };
+    const position = this.#end;
+    const entry = { tree, key, position, batch, delta: kept, json: undefined, next: undefined, packed: undefined };
     if (earlier) earlier.next = entry;
     latest.set(key, entry);
     this.#deltasLength += kept?.length ?? 0;
@@ -264,15 +345,25 @@ export class PushQueue {
     for (const peer of this.#peers.values()) {
       if (peer.cursor >= position) continue;
       peer.cursor = position;
+      peer.takenFrom = position;
       peer.isBehind = true;
     }
+  }
+
+  /** Whether the peer gets the whole record from a later entry. */
+  #isReplaced({ position, next }: Entry, name: string, takesDeltas: boolean): boolean {
+    if (!next?.batch.targets.has(name) || (takesDeltas && next.delta !== undefined)) return false;
+    const barrier = this.#barrier ?? 0;
+    return position >= barrier || next.position < barrier;
   }
 
   #next(name: string, peer: Peer): Uint8Array | undefined {
     const takesDeltas = this.#takesDeltas(name);
     const first = this.#entries[peer.cursor - this.#start];
+    peer.hasDeclined = false;
     if (first?.packed?.takesDeltas === takesDeltas && first.batch.targets.has(name)) {
       peer.sentUpTo = first.packed.upTo;
+      peer.isLastPush = peer.sentUpTo === this.#end;
       return first.packed.bytes;
     }
     const groups: { batch: Batch; tree: string; records: [string, string][] }[] = [];
@@ -280,13 +371,13 @@ export class PushQueue {
     let [at, bytes, records] = [peer.cursor, 0, 0];
     for (; at < this.#end && records < recordsPerPushMax; at++) {
       const entry = this.#entries[at - this.#start]!;
-      const { batch, key, next } = entry;
+      const { batch, key } = entry;
       if (!batch.targets.has(name)) continue;
       if (entry.tree === collectedTree) {
         // Deletes go at their first place, or a key that was set again would show its old value beside the new one.
         if (blocks.has(key)) continue;
         blocks.add(key);
-      } else if (next?.batch.targets.has(name) && !(takesDeltas && next.delta !== undefined)) continue;
+      } else if (this.#isReplaced(entry, name, takesDeltas)) continue;
       const delta = takesDeltas ? entry.delta : undefined;
       const json = delta ?? entry.json ?? this.#encode(entry);
       if (json === undefined) continue;
@@ -295,23 +386,28 @@ export class PushQueue {
       const last = groups.at(-1);
       const isInLast = last?.batch === batch && last.tree === tree;
       bytes +=
-        utf8Length(key) + utf8Length(json) + recordBytesBeside + (isInLast ? 0 : batch.route.length + partBytesBeside);
+        utf8Length(key) +
+        utf8Length(json) +
+        recordBytesBeside +
+        (isInLast ? 0 : bytesOfRoute(batch.route) + partBytesBeside);
       if (bytes > this.#bytesMax && records > 0) break;
       if (isInLast) last.records.push([key, json]);
       else groups.push({ batch, tree, records: [[key, json]] });
       records += 1;
     }
+    peer.isLastPush = at === this.#end;
     if (records === 0) {
       peer.cursor = at;
+      this.#confirmBy(peer);
       return undefined;
     }
     peer.sentUpTo = at;
-    const message = encodeMessage(
-      groups.flatMap((group, index) => {
-        const part = encodePart({ kind: 'records', tree: group.tree, records: group.records, wanted: [] });
-        return group.batch === groups[index - 1]?.batch ? [part] : [group.batch.route, part];
-      }),
-    );
+    const batches: [...PackedRoute, Uint8Array[]][] = [];
+    for (const [index, group] of groups.entries()) {
+      if (group.batch !== groups[index - 1]?.batch) batches.push([...group.batch.route, []]);
+      batches.at(-1)![2].push(encodePart({ kind: 'records', tree: group.tree, records: group.records, wanted: [] }));
+    }
+    const message = encodePush(batches);
     if (groups.length === 1 && records === recordsPerPushMax && records === at - peer.cursor)
       first!.packed = { bytes: message, upTo: at, takesDeltas };
     return message;

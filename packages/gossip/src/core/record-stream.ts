@@ -1,8 +1,7 @@
 import { msBetween, type Instant } from '@engram/kernel';
 import { utf8Length } from '@engram/kernel/internal/core';
-import { copyMessageOf, encodeCopy, textPart } from './copy-messages.js';
-import type { Part } from './gossip-messages.js';
 import { isCount } from '@engram/kernel/internal/values';
+import { encodeMapMessage, type MapMessage } from './map-messages.js';
 import type { Records } from './records.js';
 import type { MergeRecord, Transfer } from './transfer.js';
 
@@ -46,9 +45,10 @@ export class StreamSource {
   read(id: string, page: number, now: Instant): Uint8Array | undefined {
     const stream = this.#streams.get(id) ?? this.#begin(now);
     if (page === stream.page + 1) {
-      const parts = this.#nextPage(stream).map(textPart);
+      const [index, texts] = this.#nextPage(stream);
       stream.page = page;
-      stream.bytes = encodeCopy({ kind: 'page', stream: id, page, isLast: stream.next.done === true }, parts);
+      const isLast = stream.next.done === true;
+      stream.bytes = encodeMapMessage({ kind: 'page', stream: id, page, isLast, index, texts });
     }
     if (page !== stream.page) return undefined;
     stream.readAt = now;
@@ -103,21 +103,19 @@ export class StreamReader implements Transfer {
   }
 
   request(): Uint8Array {
-    return encodeCopy({ kind: 'read', stream: this.#id, page: this.progress });
+    return encodeMapMessage({ kind: 'read', stream: this.#id, page: this.progress });
   }
 
-  received([first, second, third]: readonly Part[]): boolean {
-    const message = copyMessageOf(first);
-    if (message?.kind !== 'page' || message.stream !== this.#id || message.page !== this.progress) return false;
-    if (second?.kind !== 'root' || third?.kind !== 'root') return false;
-    const index = indexOf(second.root, third.root.length);
+  received(message: MapMessage): boolean {
+    if (message.kind !== 'page' || message.stream !== this.#id || message.page !== this.progress) return false;
+    const index = indexOf(message.index, message.texts.length);
     if (!index) return false;
     let end = 0;
     for (const group of index)
       for (let at = 1; at < group.length; at += 2) {
         const start = end;
         end += group[at + 1] as number;
-        this.#merge(group[0], group[at] as string, third.root.slice(start, end));
+        this.#merge(group[0], group[at] as string, message.texts.slice(start, end));
       }
     this.progress += 1;
     this.isDone = message.isLast;

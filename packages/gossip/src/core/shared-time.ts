@@ -102,6 +102,11 @@ export class SharedTime {
   readonly #agreed = new Set<Basis>();
   readonly #leftBehind = new Set<string>();
 
+  /** How far the time of the map is ahead of the own wall clock. */
+  get offsetMs(): number {
+    return this.#offsetMs;
+  }
+
   /** Whether `takeStep` has a result. */
   get hasStep(): boolean {
     return this.#stepMs !== undefined;

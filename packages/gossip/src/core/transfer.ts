@@ -1,4 +1,4 @@
-import type { Part } from './gossip-messages.js';
+import type { MapMessage } from './map-messages.js';
 
 /** Moves the content of a map to or from one peer, with one request at a time. Each request may be repeated. */
 export interface Transfer {
@@ -7,7 +7,7 @@ export interface Transfer {
   readonly progress: number;
   request(): Uint8Array;
   /** Takes a message of the peer. Returns whether it completes the response. */
-  received(parts: readonly Part[]): boolean;
+  received(message: MapMessage): boolean;
   /** The peer has handled the request. Returns whether that is all that the request needs. */
   delivered?(): boolean;
 }

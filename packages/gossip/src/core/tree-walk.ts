@@ -1,8 +1,9 @@
 import { utf8Length } from '@engram/kernel/internal/core';
-import { encodeCopy, probesOf } from './copy-messages.js';
 import { fanOut, fingerprintOf, type FingerprintTree, type TreeNode } from './fingerprint-tree.js';
-import { encodeMessage, encodePart, type Part } from './gossip-messages.js';
+import { encodePart, probesOf, type Part } from './gossip-messages.js';
 import { messagesMax } from './gossip.js';
+import { encodeMapMessage, encodePush, type MapMessage } from './map-messages.js';
+import { bytesOfRoute, type PackedRoute } from './routes.js';
 import type { MergeRecord, Transfer } from './transfer.js';
 
 /** A node below which the two maps may differ. */
@@ -63,15 +64,17 @@ abstract class TreeWalk implements Transfer {
 
   request(): Uint8Array {
     this.#messages = 0;
-    if (!this.#hasTops) return encodeCopy({ kind: 'walk' }, probesOf(this.map.trees));
+    if (!this.#hasTops) return encodeMapMessage({ kind: 'walk', parts: probesOf(this.map.trees) });
     if (this.visits.size === 0)
       for (const visit of this.#waiting.splice(-visitsMax)) this.visits.set(idOf(visit.tree, visit.node), visit);
     this.#awaited = new Set(this.visits.keys());
     // The descriptions go last, so that they end the response, and list exactly the records that came before them.
-    return encodeCopy({ kind: 'walk' }, [...this.recordRequests(), ...this.#descriptionRequests()]);
+    return encodeMapMessage({ kind: 'walk', parts: [...this.recordRequests(), ...this.#descriptionRequests()] });
   }
 
-  received(parts: readonly Part[]): boolean {
+  received(message: MapMessage): boolean {
+    if (message.kind !== 'compare') return false;
+    const { parts } = message;
     if (!this.#hasTops) return this.#receivedTops(parts);
     const before = this.#awaited.size;
     for (const part of parts) {
@@ -196,7 +199,7 @@ export class FetchingWalk extends TreeWalk {
 
 /** What a walk needs to push records. */
 export interface Giving {
-  readonly route: Uint8Array;
+  readonly route: PackedRoute;
   readonly bytesMax: number;
   /** The tree under which the record travels, and its JSON. */
   recordOf(tree: string, key: string): readonly [tree: string, json: string | undefined];
@@ -225,8 +228,8 @@ export class GivingWalk extends TreeWalk {
     return this.#push ?? super.request();
   }
 
-  override received(parts: readonly Part[]): boolean {
-    if (this.#push || !super.received(parts)) return false;
+  override received(message: MapMessage): boolean {
+    if (this.#push || !super.received(message)) return false;
     this.#push = this.#nextPush();
     return true;
   }
@@ -263,7 +266,7 @@ export class GivingWalk extends TreeWalk {
   #nextPush(): Uint8Array | undefined {
     const { route, bytesMax, recordOf } = this.#giving;
     const parts: Uint8Array[] = [];
-    let bytes = route.length;
+    let bytes = bytesOfRoute(route);
     for (this.#next ??= this.#take(); this.#next && parts.length < recordsPerPushMax; this.#next = this.#take()) {
       const key = this.#next[1];
       const [tree, json] = recordOf(...this.#next);
@@ -272,6 +275,6 @@ export class GivingWalk extends TreeWalk {
       if (bytes > bytesMax && parts.length > 0) break;
       parts.push(encodePart({ kind: 'records', tree, records: [[key, json]], wanted: [] }));
     }
-    return parts.length === 0 ? undefined : encodeMessage([route, ...parts]);
+    return parts.length === 0 ? undefined : encodePush([[...route, parts]]);
   }
 }

@@ -3,31 +3,41 @@
  * message. The server responds to them in order, each time with a frame that has the body of an HTTP response.
  */
 import type { Socket } from 'node:net';
-import { frame, FrameReader } from './frames.js';
-import { messageBytesMax, requestMs } from './link.js';
+import { framed, FrameReader } from '@engram/kernel/internal/node';
+import { messageBytesMax } from '../core/map-messages.js';
+import { requestMs } from './link.js';
 
 /** The value of `Upgrade`. */
 export const channelProtocol = 'engram-gossip/1';
+/** Names one start of a link, in its requests and responses. Release 0.9.0 sends none. */
+export const startHeader = 'x-gossip-start';
 /** Further requests are not read until some have their response. */
 const queuedMax = 16;
 
 function readFrames(socket: Socket, onFrame: (bytes: Buffer) => void): void {
-  const reader = new FrameReader(messageBytesMax);
+  const reader = new FrameReader();
   socket.setNoDelay(true);
   socket.on('error', () => undefined);
   socket.on('end', () => socket.destroy());
   socket.on('data', (chunk: Buffer) => {
-    const frames = reader.read(chunk);
-    if (!frames) socket.destroy();
-    for (const bytes of frames ?? []) onFrame(bytes);
+    reader.push(chunk);
+    for (let frame = reader.next(messageBytesMax); frame; frame = reader.next(messageBytesMax)) {
+      if (frame === 'too-large') {
+        socket.destroy();
+        return;
+      }
+      onFrame(frame);
+    }
   });
 }
 
 export class ChannelClient {
+  readonly takesRealKinds: boolean;
   readonly #socket: Socket;
   readonly #waiting: ((body: Buffer | undefined) => void)[] = [];
 
-  constructor(socket: Socket, onClosed: () => void) {
+  constructor(socket: Socket, takesRealKinds: boolean, onClosed: () => void) {
+    this.takesRealKinds = takesRealKinds;
     this.#socket = socket;
     readFrames(socket, (body) => this.#waiting.shift()?.(body));
     socket.setTimeout(requestMs, () => socket.destroy());
@@ -47,7 +57,7 @@ export class ChannelClient {
 
   /** Resolves with the response, or with undefined if the connection ends before it. */
   request(sealed: Uint8Array): Promise<Buffer | undefined> {
-    this.#socket.write(frame([sealed]));
+    this.#socket.write(framed([sealed]));
     return new Promise((resolve) => this.#waiting.push(resolve));
   }
 
@@ -57,20 +67,25 @@ export class ChannelClient {
 }
 
 /** @param respond Gives undefined to refuse a message. That ends the connection, and HTTP then tells the client why. */
-export function serveChannel(socket: Socket, respond: (sealed: Buffer) => Promise<Buffer | undefined>): void {
+export function serveChannel(
+  socket: Socket,
+  start: string,
+  respond: (sealed: Buffer) => Promise<Buffer | undefined>,
+): void {
   const queue: Buffer[] = [];
   async function drain(): Promise<void> {
     while (queue.length > 0 && !socket.destroyed) {
       const body = await respond(queue[0]!);
       if (!body) socket.destroy();
-      else if (!socket.write(frame([body]))) await new Promise((resolve) => socket.once('drain', resolve));
+      else if (!socket.write(framed([body]))) await new Promise((resolve) => socket.once('drain', resolve));
       queue.shift();
     }
     if (socket.isPaused()) socket.resume();
   }
   // The client ends an idle connection first.
   socket.setTimeout(3 * requestMs, () => socket.destroy());
-  socket.write(`HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${channelProtocol}\r\n\r\n`);
+  const headers = ['Connection: Upgrade', `Upgrade: ${channelProtocol}`, `${startHeader}: ${start}`];
+  socket.write(`HTTP/1.1 101 Switching Protocols\r\n${headers.join('\r\n')}\r\n\r\n`);
   readFrames(socket, (sealed) => {
     queue.push(sealed);
     if (queue.length === queuedMax) socket.pause();

@@ -4,9 +4,9 @@ import { Emitter, warnOnce, type HostParts } from '@engram/kernel/internal/node'
 import { checkNoOptions } from '@engram/kernel/internal/options';
 import type { MapRecords } from '../core/map-records.js';
 import { userKeyOf, type Change } from '../core/map-trees.js';
-import { markOf } from '../core/push-messages.js';
+import { markOf } from '../core/routes.js';
 import { ExpiryTimer } from './expiry-timer.js';
-import { checkedTtl, checkSendable, checkWritable, untilSaved } from './map-calls.js';
+import { checkedTtl, checkSendable, checkWritable, prefixOf, untilReplicated, untilSaved } from './map-calls.js';
 import { MapDriver, type DriverParts } from './map-driver.js';
 import { MapEvents } from './map-events.js';
 import type { MapFile } from './map-file.js';
@@ -107,6 +107,22 @@ export class GossipMap<Value> extends Emitter<LiveMapEvents> implements LiveMap<
     return this.#read(key) !== undefined;
   }
 
+  expiresAt(key: string): number | undefined {
+    return this.has(key) ? this.#driver.wallMsOf(this.#records.endOf(key)) : undefined;
+  }
+
+  entries(options?: { readonly prefix?: string | undefined }): IterableIterator<readonly [key: string, value: Value]> {
+    const prefix = prefixOf(options);
+    return prefix === undefined ? this[Symbol.iterator]() : this.#entriesWithPrefix(prefix);
+  }
+
+  *#entriesWithPrefix(prefix: string): IterableIterator<readonly [key: string, value: Value]> {
+    for (const key of this.#current.keysWithPrefix(prefix)) {
+      const value = this.get(key);
+      if (value !== undefined) yield [key, value];
+    }
+  }
+
   *[Symbol.iterator](): IterableIterator<readonly [key: string, value: Value]> {
     for (const [key, value] of this.#current.entries()) yield [key, this.#copy(value)];
   }
@@ -186,6 +202,10 @@ export class GossipMap<Value> extends Emitter<LiveMapEvents> implements LiveMap<
 
   saved(options?: { readonly signal?: AbortSignal | undefined }): Promise<void> {
     return untilSaved(this.#file, options);
+  }
+
+  replicated(options?: { readonly signal?: AbortSignal | undefined }): Promise<void> {
+    return untilReplicated(this.#driver, options);
   }
 
   status(): MapStatus {

@@ -1,12 +1,14 @@
 import { Agent, request, type ClientRequest, type IncomingMessage, type OutgoingHttpHeaders } from 'node:http';
 import { EngramError } from '@engram/kernel';
-import { addressOption } from '@engram/kernel/internal/node';
+import { addressOption, framed } from '@engram/kernel/internal/node';
 import type { Outcome } from '../core/contacts.js';
-import { ChannelClient, channelProtocol } from './channel.js';
-import { frame } from './frames.js';
-import { messageBytesMax, requestMs } from './link.js';
+import { messageBytesMax } from '../core/map-messages.js';
+import { ChannelClient, channelProtocol, startHeader } from './channel.js';
+import { requestMs, type LinkOutcome } from './link.js';
 
 export const path = '/gossip';
+/** Release 0.9.0 responds to it with 404. */
+export const realKindsPath = `${path}?kinds=real`;
 /** In a response, says that the server upgrades connections. */
 export const channelHeader = 'x-gossip-channel';
 /** The kernel accepts a connection even for a process that is busy. If none is made in this time, no peer is there. */
@@ -36,9 +38,15 @@ export class HttpClient {
   }
 
   /** @param onLate Gets a response that comes after the call has given `unreachable`, as after a slow lookup of a name. */
-  async send(to: string, sealed: Uint8Array, onLate: (response: Response) => void): Promise<Response | Outcome> {
+  async send(
+    to: string,
+    sealed: Uint8Array,
+    hasRealKinds: boolean,
+    onLate: (response: Response) => void,
+  ): Promise<Response | LinkOutcome> {
     const channel = this.#channels.get(to);
-    if (!channel?.isOpen) return this.#post(to, sealed, onLate);
+    if (!channel?.isOpen || (hasRealKinds && !channel.takesRealKinds))
+      return this.#post(to, sealed, hasRealKinds, onLate);
     const body = await channel.request(sealed);
     return body ? { status: 200, body } : 'unanswered';
   }
@@ -59,16 +67,31 @@ export class HttpClient {
     for (const channel of this.#channels.values()) channel?.close();
   }
 
-  #request(to: string, headers: OutgoingHttpHeaders): ClientRequest {
+  #request(to: string, url: string, headers: OutgoingHttpHeaders): ClientRequest {
     const { host, port } = addressOption('peers', to);
     const all = { ...headers, ...this.#headersOf() };
-    const sent = request({ host, port, path, method: 'POST', headers: all, agent: this.#agent, timeout: requestMs });
+    const sent = request({
+      host,
+      port,
+      path: url,
+      method: 'POST',
+      headers: all,
+      agent: this.#agent,
+      timeout: requestMs,
+    });
     return sent.on('timeout', () => sent.destroy());
   }
 
-  #post(to: string, sealed: Uint8Array, onLate: (response: Response) => void): Promise<Response | Outcome> {
+  #post(
+    to: string,
+    sealed: Uint8Array,
+    hasRealKinds: boolean,
+    onLate: (response: Response) => void,
+  ): Promise<Response | LinkOutcome> {
     return new Promise((resolve) => {
-      const sent = this.#request(to, { 'content-type': 'application/octet-stream' });
+      const sent = this.#request(to, hasRealKinds ? realKindsPath : path, {
+        'content-type': 'application/octet-stream',
+      });
       let isConnected = false;
       let isLate = false;
       let hasTimedOut = false;
@@ -98,23 +121,29 @@ export class HttpClient {
         hasResponse = true;
         const status = incoming.statusCode!;
         if (incoming.headers[channelHeader] === channelProtocol) this.#upgrade(to);
+        // A success without the header does not come from a map that has read the message.
+        const isUnread = status === 404 || (status === 200 && incoming.headers[startHeader] === undefined);
+        if (hasRealKinds && isUnread) {
+          incoming.resume();
+          return resolve('lacks-real-kinds');
+        }
         bodyOf(incoming).then(
           (body) => (isLate ? onLate : resolve)({ status, body }),
           () => resolve(status === 200 ? 'unanswered' : { status, body: Buffer.alloc(0) }),
         );
       });
-      sent.end(frame([sealed]));
+      sent.end(framed([sealed]));
     });
   }
 
   #upgrade(to: string): void {
     if (this.#channels.has(to) || this.#isClosed) return;
     this.#channels.set(to, undefined);
-    const sent = this.#request(to, { connection: 'Upgrade', upgrade: channelProtocol });
+    const sent = this.#request(to, path, { connection: 'Upgrade', upgrade: channelProtocol });
     sent.on('error', () => undefined);
     sent.on('response', (incoming) => incoming.resume());
-    sent.on('upgrade', (_incoming, socket) => {
-      const channel = new ChannelClient(socket, () => {
+    sent.on('upgrade', ({ headers }, socket) => {
+      const channel = new ChannelClient(socket, headers[startHeader] !== undefined, () => {
         if (this.#channels.get(to) === channel) this.#channels.delete(to);
       });
       if (this.#isClosed || this.#channels.get(to)) channel.close();

@@ -4,9 +4,10 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { ManualClock } from '@engram/kernel';
 import { expect, onTestFinished, test } from 'vitest';
+import { packed } from '../core/gossip-messages.js';
 import { HttpLink } from './http-link.js';
 
-const message = Uint8Array.of(1);
+const message = Uint8Array.of(0x90);
 
 async function linkOf(name: string): Promise<HttpLink> {
   const link = await HttpLink.open(name, {});
@@ -81,10 +82,10 @@ test('later messages go over an upgraded connection, however large they are, and
   const replies: Uint8Array[] = [];
   const listener = { maySend: () => true, peersChanged() {}, refused() {} };
   echo.start({ ...listener, received: (from, bytes) => void echo.send(from, bytes) });
-  sender.start({ ...listener, received: (_from, bytes) => replies.push(bytes) });
+  sender.start({ ...listener, received: (_from, bytes) => void replies.push(bytes) });
   for (let before = -1; before < requests; await sender.send(echo.address, message)) before = requests;
 
-  const sent = Array.from({ length: 40 }, (_, at) => Buffer.alloc(at % 20 === 1 ? 300_000 : 3, at));
+  const sent = Array.from({ length: 40 }, (_, at) => packed([Buffer.alloc(at % 20 === 1 ? 300_000 : 3, at)]));
   const before = requests;
   replies.length = 0;
   await Promise.all(sent.map((bytes) => sender.send(echo.address, bytes)));

@@ -1,9 +1,12 @@
+import { randomBytes } from 'node:crypto';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { after, EngramError, every, OptionsError, type Clock } from '@engram/kernel';
 import { formatAddress, isLoopback, type Address } from '@engram/kernel/internal/core';
 import {
   addressOption,
+  framed,
+  FrameReader,
   keyringOf,
   partsOf,
   type Keyring,
@@ -13,10 +16,10 @@ import {
 import { addressComplaint, canonicalHost, readAddress } from '@engram/kernel/internal/options';
 import { isError } from '@engram/kernel/internal/realms';
 import type { Outcome } from '../core/contacts.js';
-import { channelProtocol, serveChannel } from './channel.js';
-import { frame, framesOf } from './frames.js';
-import { bodyOf, channelHeader, HttpClient, path, type Response } from './http-client.js';
-import { messageBytesMax, requestMs, type Link, type LinkListener } from './link.js';
+import { messageBytesMax } from '../core/map-messages.js';
+import { channelProtocol, serveChannel, startHeader } from './channel.js';
+import { bodyOf, channelHeader, HttpClient, path, realKindsPath, type Response } from './http-client.js';
+import { requestMs, type Link, type LinkListener, type LinkOutcome } from './link.js';
 import { sealOf, unsealed, type Seal } from './message-seal.js';
 import { readPeers } from './peer-list.js';
 import { machineLookup, PeerNames, type Lookup } from './peer-names.js';
@@ -39,6 +42,14 @@ interface HttpLinkOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+/** The responses that the messages of one request cause. */
+interface Exchange {
+  readonly isOwn: boolean;
+  /** What the listener has returned. It has no records, so it may always leave. */
+  readonly answers: Uint8Array[];
+  readonly replies: Uint8Array[];
+}
+
 /** Carries messages over a port of the map's own. A response contains the messages that its request has caused. */
 export class HttpLink implements Link {
   address = '';
@@ -46,7 +57,12 @@ export class HttpLink implements Link {
   readonly listsOthers = false;
   readonly #seal: Seal;
   readonly #server: Server = createServer((incoming, response) => void this.#answer(incoming, response));
-  readonly #client = new HttpClient(() => ({ [fromHeader]: this.address, ...headerOfName(this.name) }));
+  readonly #start = randomBytes(6).toString('base64url');
+  readonly #client = new HttpClient(() => ({
+    [fromHeader]: this.address,
+    [startHeader]: this.#start,
+    ...headerOfName(this.name),
+  }));
   /** The connections of peers that have been upgraded, which the server no longer knows. */
   readonly #channels = new Set<Socket>();
   readonly #budget = new TurnBudget(partsOf(undefined));
@@ -105,8 +121,8 @@ export class HttpLink implements Link {
     this.#reportPeers();
   }
 
-  send(to: string, message: Uint8Array): Promise<Outcome> {
-    if (to !== this.#answering?.to) return this.#request(to, message).catch(() => 'unanswered');
+  send(to: string, message: Uint8Array, hasRealKinds = false): Promise<LinkOutcome> {
+    if (to !== this.#answering?.to) return this.#request(to, message, hasRealKinds).catch(() => 'unanswered');
     this.#answering.replies.push(message);
     return Promise.resolve('delivered');
   }
@@ -149,10 +165,10 @@ export class HttpLink implements Link {
     });
   }
 
-  async #request(to: string, message: Uint8Array): Promise<Outcome> {
+  async #request(to: string, message: Uint8Array, hasRealKinds: boolean): Promise<LinkOutcome> {
     if (!(await this.#listener?.maySend()) || !this.#listener) return 'unreachable';
     const onLate = (late: Response): void => void this.#responded(to, late).catch(() => undefined);
-    const response = await this.#client.send(to, this.#seal.seal(message), onLate);
+    const response = await this.#client.send(to, this.#seal.seal(message), hasRealKinds, onLate);
     return typeof response === 'string' ? response : this.#responded(to, response);
   }
 
@@ -169,16 +185,17 @@ export class HttpLink implements Link {
     const refuse = (status: number, reason: string): void => void response.writeHead(status).end(reason);
     const claimed = incoming.headers[fromHeader];
     const name = nameIn(incoming);
-    if (incoming.method !== 'POST' || incoming.url !== path || typeof claimed !== 'string')
+    const isPath = incoming.url === path || incoming.url === realKindsPath;
+    if (incoming.method !== 'POST' || !isPath || typeof claimed !== 'string')
       return refuse(404, 'This port synchronizes a map with other processes; only they call it.');
     if (name !== this.name) return refuse(409, `This is the map ${this.name}, not ${String(name)}.`);
     try {
       const from = this.#senderOf(claimed, incoming.socket.remoteAddress ?? '');
       const messages = framesOf(await bodyOf(incoming));
       await this.#started;
-      const body = await this.#respond(from, messages);
+      const body = await this.#respond(from, messages, incoming.headers[startHeader] === this.#start);
       if (!body) return refuse(403, 'The message was not authenticated with the key of this map.');
-      response.writeHead(200, { [channelHeader]: channelProtocol }).end(body);
+      response.writeHead(200, { [channelHeader]: channelProtocol, [startHeader]: this.#start }).end(body);
     } catch (error) {
       refuse(413, isError(error) ? error.message : 'The message cannot be read.');
     }
@@ -196,24 +213,26 @@ export class HttpLink implements Link {
     const from = this.#senderOf(claimed, socket.remoteAddress ?? '');
     this.#channels.add(socket);
     socket.on('close', () => this.#channels.delete(socket));
-    serveChannel(socket, (sealed) => this.#respond(from, [sealed]));
+    const isOwn = incoming.headers[startHeader] === this.#start;
+    serveChannel(socket, this.#start, (sealed) => this.#respond(from, [sealed], isOwn));
   }
 
   /** The body of the response. Undefined if a message lacks the key. */
-  async #respond(from: string, messages: readonly Buffer[]): Promise<Buffer | undefined> {
+  async #respond(from: string, messages: readonly Buffer[], isOwn: boolean): Promise<Buffer | undefined> {
+    const answers: Uint8Array[] = [];
     const replies: Uint8Array[] = [];
-    if (!(await this.#receive(from, messages, replies))) return undefined;
+    if (!(await this.#receive(from, messages, { isOwn, answers, replies }))) return undefined;
     if (replies.length > 0 && !(await this.#listener?.maySend())) replies.length = 0;
     const sealed: Uint8Array[] = [];
     let bytes = 0;
-    for (const reply of replies) {
+    for (const reply of [...answers, ...replies]) {
       const next = this.#seal.seal(reply);
       bytes += 4 + next.length;
       // The peer would refuse the whole response. It asks again for what is left out.
       if (bytes > messageBytesMax) break;
       sealed.push(next);
     }
-    return frame(sealed);
+    return framed(sealed);
   }
 
   /** Where pushes for the sender go. It may listen on `0.0.0.0`, and its header must not direct them to a third host. */
@@ -226,21 +245,35 @@ export class HttpLink implements Link {
     return formatAddress({ host: remote, port: sender.port });
   }
 
-  /** Whether all messages could be opened. Those of a request leave their answers in `replies`. */
-  async #receive(from: string, frames: readonly Buffer[], replies?: Uint8Array[]): Promise<boolean> {
+  /** Whether all messages could be opened. Those of a request have an exchange. */
+  async #receive(from: string, frames: readonly Buffer[], exchange?: Exchange): Promise<boolean> {
     const messages = frames.map((sealed) => this.#seal.open(sealed));
     for (const bytes of messages) {
       if (!bytes) continue;
       await this.#budget.admit(bytes.length);
-      this.#answering = replies && { to: from, replies };
+      this.#answering = exchange && { to: from, replies: exchange.replies };
       try {
-        this.#listener?.received(from, bytes);
+        const answer = this.#listener?.received(from, bytes, exchange?.isOwn);
+        if (answer) exchange?.answers.push(answer);
       } finally {
         this.#answering = undefined;
       }
     }
     return messages.every((bytes) => bytes !== undefined);
   }
+}
+
+/** The messages of a body. One that is cut off or too long stands for the rest, and cannot be opened. */
+function framesOf(body: Buffer): readonly Buffer[] {
+  const reader = new FrameReader();
+  const frames: Buffer[] = [];
+  reader.push(body);
+  while (reader.held > 0) {
+    const frame = reader.next(messageBytesMax);
+    if (frame === undefined || frame === 'too-large') return [...frames, Buffer.alloc(0)];
+    frames.push(frame);
+  }
+  return frames;
 }
 
 function headerOfName(name: string): Record<string, string> {

@@ -7,7 +7,7 @@ import { tickMs, type LastWriteRecords } from '../core/last-write/last-write-rec
 import { jsonOf } from '../core/last-write/write-text.js';
 import { ExpiryTimer } from './expiry-timer.js';
 import type { LastWriteMap, LastWriteMapEvents, SetOptions } from './last-write-map.js';
-import { checkedTtl, checkSendable, checkWritable, untilSaved } from './map-calls.js';
+import { checkedTtl, checkSendable, checkWritable, prefixOf, untilReplicated, untilSaved } from './map-calls.js';
 import { MapDriver, type DriverParts } from './map-driver.js';
 import { MapEvents } from './map-events.js';
 import type { MapFile } from './map-file.js';
@@ -86,6 +86,10 @@ export class LastWriteHandle<Value> extends Emitter<LastWriteMapEvents<Value>> i
     return this.#current.has(key);
   }
 
+  expiresAt(key: string): number | undefined {
+    return this.has(key) ? this.#driver.wallMsOf(this.#records.endOf(key)) : undefined;
+  }
+
   *keys(): MapIterator<string> {
     yield* this.#current.keys();
   }
@@ -94,8 +98,13 @@ export class LastWriteHandle<Value> extends Emitter<LastWriteMapEvents<Value>> i
     for (const [, value] of this) yield value;
   }
 
-  *entries(): MapIterator<[string, Value]> {
-    for (const key of this.#current.keys()) {
+  entries(options?: { readonly prefix?: string | undefined }): MapIterator<[string, Value]> {
+    return this.#entries(prefixOf(options));
+  }
+
+  *#entries(prefix: string | undefined): MapIterator<[string, Value]> {
+    const records = this.#current;
+    for (const key of prefix === undefined ? records.keys() : records.keysWithPrefix(prefix)) {
       const value = this.get(key);
       if (value !== undefined) yield [key, value];
     }
@@ -146,6 +155,10 @@ export class LastWriteHandle<Value> extends Emitter<LastWriteMapEvents<Value>> i
 
   saved(options?: { readonly signal?: AbortSignal | undefined }): Promise<void> {
     return untilSaved(this.#file, options);
+  }
+
+  replicated(options?: { readonly signal?: AbortSignal | undefined }): Promise<void> {
+    return untilReplicated(this.#driver, options);
   }
 
   status(): MapStatus {

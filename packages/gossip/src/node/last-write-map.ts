@@ -17,7 +17,8 @@ export interface SetOptions {
 export interface LastWriteMapEvents<Value> extends Pick<LiveMapEvents, 'equal' | 'peer-reported' | 'not-saved'> {
   /**
    * A key has another value, through a write of any process, an expiry or the end of its owner. `value` is undefined if the key
-   * is gone, and `previous` if it is new. The content with which the map has opened causes no event.
+   * is gone, and `previous` if it is new. The event comes in a microtask, after `set` or `delete` has returned.
+   * The content with which the map has opened causes no event.
    */
   readonly change: { readonly key: string; readonly value: Value | undefined; readonly previous: Value | undefined };
 }
@@ -36,6 +37,15 @@ export interface LastWriteMap<Value> extends ReadonlyMap<string, Value>, Listena
    * that tie, and the ties of other processes stay.
    */
   delete(key: string): boolean;
+  /**
+   * Resolves when each write so far has reached another process that has the map open. It waits while there is no such peer,
+   * and rejects with `shutting_down` if the map closes without one. The signal ends only the wait.
+   */
+  replicated(options?: { readonly signal?: AbortSignal | undefined }): Promise<void>;
+  /** When a key expires, in milliseconds since 1970 by the clock of this process. Undefined if it has no value or no deadline. */
+  expiresAt(key: string): number | undefined;
+  /** The keys with their values. With `prefix`, only the keys that begin with it, in ascending order. */
+  entries(options?: { readonly prefix?: string | undefined }): MapIterator<[string, Value]>;
   /** Resolves when all changes so far would survive a crash or a power failure. Rejects if they cannot be written, or without `directory`. The signal ends only the wait. */
   saved(options?: { readonly signal?: AbortSignal | undefined }): Promise<void>;
   /** Whether the map has loaded the content of a peer, from which one, and which peers it reaches. */

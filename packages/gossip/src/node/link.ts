@@ -1,13 +1,18 @@
 import type { Outcome } from '../core/contacts.js';
 import type { Peers } from '../core/holders.js';
 
-/** Other processes would refuse a larger message. It has room for the largest value. */
-export const messageBytesMax = 16 * 1024 * 1024;
 export const requestMs = 10_000;
+
+export type LinkOutcome = Outcome | 'lacks-real-kinds';
 
 /** What a link tells its map. */
 export interface LinkListener {
-  received(from: string, message: Uint8Array): void;
+  /**
+   * Returns the answer, if any. The link gives it to the sender's `received` before that link's `send` resolves.
+   *
+   * @param isOwn Whether this very link has sent the message, to an address that leads back to it.
+   */
+  received(from: string, message: Uint8Array, isOwn?: boolean): Uint8Array | undefined;
   peersChanged(peers: Peers): void;
   /** Resolves with whether the messages made so far may leave this process. Never rejects. */
   maySend(): boolean | Promise<boolean>;
@@ -26,7 +31,11 @@ export interface Link {
   readonly address: string;
   start(listener: LinkListener): void;
   setPeers(peers: readonly string[]): void;
-  /** Resolves with `delivered` when the peer has handled the message. Never rejects. */
-  send(to: string, message: Uint8Array): Promise<Outcome>;
+  /**
+   * Resolves with `delivered` when the peer has handled the message. Never rejects.
+   *
+   * @param hasRealKinds Sends the message in a way that the link of release 0.9.0 refuses, whose map would drop it.
+   */
+  send(to: string, message: Uint8Array, hasRealKinds?: boolean): Promise<LinkOutcome>;
   close(): Promise<void>;
 }

@@ -2,9 +2,11 @@
 import { EngramError, OptionsError } from '@engram/kernel';
 import { checkOptions, describeValue, isWellFormed } from '@engram/kernel/internal/core';
 import { signalOf, unlessAborted } from '@engram/kernel/internal/node';
+import type { MapDriver } from './map-driver.js';
 import type { MapFile } from './map-file.js';
 
-const savedOptions = { signal: true };
+const waitOptions = { signal: true };
+const entriesOptions = { prefix: true };
 
 export function checkWritable(key: string, { isClosed }: { readonly isClosed: boolean }): void {
   if (typeof key !== 'string') throw new OptionsError('key', `must be a text, not ${describeValue(key)}`);
@@ -21,11 +23,27 @@ export function checkedTtl(ttlMs: number | undefined): number | undefined {
   throw Object.assign(error, { hint: 'If the deadline has passed, skip the write, or delete the key.' });
 }
 
+export function prefixOf(options: { readonly prefix?: string | undefined } | undefined): string | undefined {
+  if (options === undefined) return undefined;
+  checkOptions('entries', options, entriesOptions);
+  const { prefix } = options;
+  if (prefix === undefined || typeof prefix === 'string') return prefix;
+  throw new OptionsError('prefix', `must be a text, not ${describeValue(prefix)}`);
+}
+
+export async function untilReplicated(
+  driver: MapDriver,
+  options: { readonly signal?: AbortSignal | undefined } | undefined,
+): Promise<void> {
+  if (options !== undefined) checkOptions('replicated', options, waitOptions);
+  await driver.replicated(signalOf(options));
+}
+
 export async function untilSaved(
   file: MapFile | undefined,
   options: { readonly signal?: AbortSignal | undefined } | undefined,
 ): Promise<void> {
-  if (options !== undefined) checkOptions('saved', options, savedOptions);
+  if (options !== undefined) checkOptions('saved', options, waitOptions);
   const signal = signalOf(options);
   if (!file) throw new OptionsError('directory', 'is needed to save the map');
   await unlessAborted(file.saved(), signal);

@@ -1,17 +1,26 @@
 import { Driver, msBetween, type EngramError, type Instant } from '@engram/kernel';
 import { type HostParts, unlessAborted, within } from '@engram/kernel/internal/node';
-import type { Outcome } from '../core/contacts.js';
 import type { HandoverResult } from '../core/handover.js';
 import type { GossipOptions } from '../core/index.js';
 import { MapCore, type MapEffect, type MapEvent } from '../core/map-core.js';
+import type { MapMessage } from '../core/map-messages.js';
 import { ownersTree, replacedTree, tiedTree, type Change } from '../core/map-trees.js';
 import type { OpeningResult } from '../core/opening.js';
 import type { Records } from '../core/records.js';
 import { SharedTime } from '../core/shared-time.js';
 import { holdProcess } from './hold-process.js';
 import { requestMs, type Link } from './link.js';
-import { openingError, stampsReason, warnOfHandover, warnOfSilence, warnOfStamps } from './map-problems.js';
+import {
+  notReplicatedError,
+  openingError,
+  stampsReason,
+  tooOldError,
+  warnOfHandover,
+  warnOfSilence,
+  warnOfStamps,
+} from './map-problems.js';
 import type { MapStatus } from './map-status.js';
+import { MapWire, type Sent } from './map-wire.js';
 import { PeerWatch } from './peer-watch.js';
 
 /** What a driver uses of the file of its map. */
@@ -73,6 +82,11 @@ export class MapDriver {
   /** Writes in a row reach the core as one event. */
   readonly #untold: Change[] = [];
   readonly #watch: PeerWatch;
+  readonly #wire: MapWire;
+  /** Why the push at hand is declined. Undefined once the core has taken it. */
+  #decline: { readonly isLasting: boolean } | undefined;
+  /** The calls of `replicated`, the earliest first. */
+  readonly #waiters = new Set<{ readonly upTo: number; resolve(): void; reject(error: EngramError): void }>();
   #listed: readonly string[] = [];
   #loadedFrom: string | undefined;
   #isHandedOver = false;
@@ -99,6 +113,11 @@ export class MapDriver {
     this.#watch = new PeerWatch(host.backgroundClock, (peer, outcome) => {
       const isExpected = outcome === 'absent' && link.listsOthers;
       if (!isExpected && !this.isClosed && this.#listed.includes(peer)) warnOfSilence(link.name, peer, outcome);
+    });
+    this.#wire = new MapWire(link, {
+      received: (from, message, hasStepped) => this.#received(from, message, hasStepped),
+      refused: (peer, refusal) => this.#refuse(peer, refusal),
+      reported: (peer, reason) => this.report(peer, reason),
     });
     if (file) file.onFailure = (error) => handle.notSaved(error);
   }
@@ -145,6 +164,11 @@ export class MapDriver {
     return timeMs;
   }
 
+  /** A time of the map, as the wall clock of this process shows it. Undefined for Infinity. */
+  wallMsOf(timeMs: number): number | undefined {
+    return timeMs === Infinity ? undefined : timeMs - this.#time.offsetMs;
+  }
+
   status(): MapStatus {
     const peers = this.#core.peers.filter((name) => !this.#core.isSelf(name));
     const [oldest] = this.#heldBack;
@@ -174,6 +198,27 @@ export class MapDriver {
     if (changes.length === 0) return;
     if (!this.#closed && changes.some(({ isDropped }) => !isDropped)) this.#file?.changed(changes);
     this.#dispatch({ kind: 'written', changes });
+  }
+
+  /** Resolves when each write so far has reached a peer. */
+  async replicated(signal: AbortSignal | undefined): Promise<void> {
+    signal?.throwIfAborted();
+    this.#tellWrites();
+    const upTo = this.#core.writtenUpTo;
+    if (this.#core.replicatedUpTo >= upTo) return;
+    if (this.#driver.stopped) throw notReplicatedError(this.#link.name);
+    const { promise, resolve, reject } = Promise.withResolvers<void>();
+    const waiter = { upTo, resolve, reject };
+    const release = holdProcess(this.#host);
+    this.#waiters.add(waiter);
+    if (this.#waiters.size === 1) this.#dispatch({ kind: 'awaited', isAwaited: true });
+    try {
+      await unlessAborted(promise, signal);
+    } finally {
+      release();
+      this.#waiters.delete(waiter);
+      if (this.#waiters.size === 0) this.#dispatch({ kind: 'awaited', isAwaited: false });
+    }
   }
 
   setPeers(peers: readonly string[]): void {
@@ -217,12 +262,9 @@ export class MapDriver {
 
   #startLink(): void {
     this.#link.start({
-      received: (from, bytes) => {
+      received: (from, bytes, isOwn = false) => {
         this.#watch.received(from);
-        this.#handle.met?.(from);
-        this.#handle.receiving(() => this.#dispatch({ kind: 'received', from, bytes }));
-        // The message may have moved the time.
-        if (this.#time.hasStep) this.timeMs();
+        return this.#wire.receive(from, bytes, isOwn);
       },
       maySend: () => this.#maySend(),
       peersChanged: (peers) => {
@@ -230,9 +272,38 @@ export class MapDriver {
         for (const peer of this.#listed) this.#handle.met?.(peer);
         this.#dispatch({ kind: 'peers', ...peers });
         this.#watch.keepOnly(this.#core.peers);
+        this.#wire.keepOnly(this.#core.peers);
       },
       refused: (peer, reason) => this.report(peer, reason),
     });
+  }
+
+  /** Returns why a push is declined, if it is. */
+  #received(from: string, message: MapMessage, hasStepped: boolean): { readonly isLasting: boolean } | undefined {
+    if (message.kind === 'offer' && message.clock === undefined) {
+      this.#refuse(from, tooOldError());
+      return undefined;
+    }
+    // A core that has stopped takes nothing.
+    this.#decline = message.kind === 'push' ? { isLasting: false } : undefined;
+    this.#handle.met?.(from);
+    this.#handle.receiving(() => this.#dispatch({ kind: 'received', from, message, hasStepped }));
+    // The message may have moved the time.
+    if (this.#time.hasStep) this.timeMs();
+    return this.#decline;
+  }
+
+  #refuse(peer: string, refusal: EngramError): void {
+    this.report(peer, refusal.message);
+    this.#dispatch({ kind: 'refused', peer, refusal });
+  }
+
+  #resolveWaiters(): void {
+    for (const waiter of this.#waiters) {
+      if (waiter.upTo > this.#core.replicatedUpTo) return;
+      this.#waiters.delete(waiter);
+      waiter.resolve();
+    }
   }
 
   async #close(): Promise<void> {
@@ -259,19 +330,21 @@ export class MapDriver {
   #stop(): void {
     this.#driver.stop();
     this.#watch.stop();
+    for (const waiter of this.#waiters) waiter.reject(notReplicatedError(this.#link.name));
   }
 
-  async #send(to: string, bytes: Uint8Array): Promise<Outcome> {
+  async #send(to: string, bytes: Uint8Array): Promise<Sent> {
     this.#watch.sending(to);
-    const outcome = await this.#link.send(to, bytes);
-    if (!this.#driver.stopped) this.#watch.note(to, outcome);
-    return outcome;
+    const sent = await this.#wire.send(to, bytes);
+    if (!this.#driver.stopped) this.#watch.note(to, sent.outcome);
+    return sent;
   }
 
   async #push(to: string, bytes: Uint8Array): Promise<void> {
-    const isDelivered = (await this.#send(to, bytes)) === 'delivered';
+    const { outcome, isAnswered } = await this.#send(to, bytes);
+    const isDelivered = outcome === 'delivered';
     if (isDelivered && this.#hasUnshared) this.#hasUnshared = this.#core.isSelf(to);
-    this.#dispatch({ kind: 'pushed', to, isDelivered });
+    this.#dispatch({ kind: 'pushed', to, isDelivered, isAnswered });
   }
 
   #equal(peer: string): void {
@@ -338,9 +411,17 @@ export class MapDriver {
         return;
       case 'call': {
         const { to, bytes, number } = effect;
-        void this.#send(to, bytes).then((outcome) => this.#dispatch({ kind: 'called', to, number, outcome }));
+        void this.#send(to, bytes).then(({ outcome }) => this.#dispatch({ kind: 'called', to, number, outcome }));
         return;
       }
+      case 'push-taken':
+        this.#decline = undefined;
+        return;
+      case 'push-declined':
+        this.#decline = { isLasting: effect.isLasting };
+        return;
+      case 'replicated':
+        return this.#resolveWaiters();
       case 'opened':
       case 'not-opened':
         return this.#onOpened?.(effect);

@@ -3,8 +3,7 @@ import type { EngramError } from '@engram/kernel';
 import type { HostParts } from '@engram/kernel/internal/node';
 import type { LastWriteRecords } from '../core/last-write/last-write-records.js';
 import type { MapRecords } from '../core/map-records.js';
-import { replacedTree, writesTree, type MapTree, type RecordId } from '../core/map-trees.js';
-import { deltaTreeOf, readTree } from '../core/push-messages.js';
+import { deltaTreeOf, readTree, replacedTree, writesTree, type MapTree, type RecordId } from '../core/map-trees.js';
 import { actorLine, lineOf, linesOf, recordsOf, type Format } from './map-file-format.js';
 
 /** A file that has been read. */

@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 import { EngramError } from '@engram/kernel';
-import { readTree } from '../core/push-messages.js';
+import { readTree } from '../core/map-trees.js';
 
 /**
  * The file of a map is text: a header, then one line per change with the CRC-32 of its JSON. A line has the whole record, so

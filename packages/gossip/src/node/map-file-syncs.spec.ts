@@ -100,10 +100,14 @@ test('over HTTP, a map that cannot sync sends neither a request nor a reply', as
   const [unsynced, peer] = [await HttpLink.open('map', {}), await HttpLink.open('map', {})];
   for (const link of [unsynced, peer]) onTestFinished(() => link.close());
   const heard: Uint8Array[] = [];
-  unsynced.start({ ...listener, maySend: async () => false, received: (from, bytes) => unsynced.send(from, bytes) });
-  peer.start({ ...listener, received: (_from, bytes) => heard.push(bytes) });
-  expect(await unsynced.send(peer.address, Uint8Array.of(1))).toBe('unreachable');
-  expect(await peer.send(unsynced.address, Uint8Array.of(2))).toBe('delivered');
+  unsynced.start({
+    ...listener,
+    maySend: async () => false,
+    received: (from, bytes) => void unsynced.send(from, bytes),
+  });
+  peer.start({ ...listener, received: (_from, bytes) => void heard.push(bytes) });
+  expect(await unsynced.send(peer.address, Uint8Array.of(0x90))).toBe('unreachable');
+  expect(await peer.send(unsynced.address, Uint8Array.of(0x90))).toBe('delivered');
   expect(heard).toEqual([]);
 });
 
@@ -116,7 +120,7 @@ test('over swim, long messages that are sent together are not mixed, and a repea
     return () => {};
   };
   const link = new SwimLink('map', swim, partsOf(undefined));
-  link.start({ ...listener, received: (_from, bytes) => heard.push(bytes) });
+  link.start({ ...listener, received: (_from, bytes) => void heard.push(bytes) });
   const messages = [1, 2].map((byte) => Buffer.alloc(200_000, byte));
   await Promise.all(messages.map((message) => link.send('peer', message)));
   for (const chunk of chunks) await receive(chunk);

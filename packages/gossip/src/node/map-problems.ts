@@ -2,15 +2,25 @@
 import { EngramError } from '@engram/kernel';
 import { emitWarning, warnOnce } from '@engram/kernel/internal/node';
 import type { Outcome } from '../core/contacts.js';
-import { otherKindReason, tooOldReason } from '../core/map-core.js';
+import { otherKindReason } from '../core/map-core.js';
 import { openingSilenceMs, type OpeningFailure } from '../core/opening.js';
 import type { Records } from '../core/records.js';
 import { firstResponseMs } from './peer-watch.js';
+
+export function tooOldError(): EngramError {
+  const reason =
+    'it runs a release before 0.9.0; upgrade all processes to 0.9.0 first, or stop all and start the new release on each';
+  return new EngramError('precondition_failed', reason);
+}
 
 export function openingError(name: string, records: Records, peer: string, cause: OpeningFailure): EngramError {
   const start = `Cannot copy the map "${name}" from ${peer}`;
   const details = { peer };
   const hint = 'Try again. To open without the content of that peer, leave it out of peers, and add it with setPeers.';
+  if (typeof cause !== 'string') {
+    const about = { details: { ...cause.details, peer }, hint: cause.hint };
+    return new EngramError(cause.code, `${start}: ${cause.message}.`, about);
+  }
   switch (cause) {
     case 'silent': {
       const message = `${start}: it has not responded for ${openingSilenceMs / 1_000} s, and no other peer has content.`;
@@ -25,14 +35,16 @@ export function openingError(name: string, records: Records, peer: string, cause
         details,
         hint: 'Give all processes the same key. To change it, use a keyring.',
       });
-    case 'too-old':
-      return new EngramError('precondition_failed', `${start}: ${tooOldReason}.`, { details });
     case 'other-kind':
       return new EngramError('invalid_options', `${start}: ${otherKindReason(records)}.`, {
         details,
         hint: 'Give the two maps different names.',
       });
   }
+}
+
+export function notReplicatedError(name: string): EngramError {
+  return new EngramError('shutting_down', `The map "${name}" has closed before a peer confirmed its writes.`);
 }
 
 const silences: Record<Exclude<Outcome, 'delivered'>, string> = {

@@ -1,5 +1,6 @@
 import { createCipheriv, createDecipheriv, randomBytes, type KeyObject } from 'node:crypto';
 import { findKey, usedKey, type Keyring } from '@engram/kernel/internal/node';
+import { isMessage } from '../core/gossip-messages.js';
 
 const nonceBytes = 12;
 const tagBytes = 16;
@@ -44,5 +45,8 @@ function decrypt(sealed: Uint8Array, secret: KeyObject, context: Buffer): Buffer
   }
 }
 
-/** For processes that only reach each other on loopback. */
-export const unsealed: Seal = { seal: (message) => message, open: (message) => message };
+/** For processes that have no key. A message of a process that has one is refused. */
+export const unsealed: Seal = {
+  seal: (message) => message,
+  open: (message) => (isMessage(message) ? message : undefined),
+};

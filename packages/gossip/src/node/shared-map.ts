@@ -49,7 +49,7 @@ export interface LiveMapEvents {
   /** This map and that of the peer have the same content. */
   readonly equal: { readonly peer: string };
   /**
-   * A peer cannot be kept equal: it has another key or name, sends what cannot be read, or a merge gives different results in
+   * A peer cannot be kept equal: it has another key, name or kind of map, speaks no common version, sends what cannot be read, or a merge gives different results in
    * both processes. Or its clock differs by more than a second, or it has writes that this process's file has lost.
    * Each reason is reported once a minute at most.
    */
@@ -91,6 +91,15 @@ export interface LiveMap<Value, Absent = undefined>
   status(): MapStatus;
   /** The keys that have a value. */
   keys(): IterableIterator<string>;
+  /**
+   * Resolves when each write so far has reached another process that has the map open. It waits while there is no such peer,
+   * and rejects with `shutting_down` if the map closes without one. The signal ends only the wait.
+   */
+  replicated(options?: { readonly signal?: AbortSignal | undefined }): Promise<void>;
+  /** When a key expires, in milliseconds since 1970 by the clock of this process. Undefined if it has no value or no deadline. */
+  expiresAt(key: string): number | undefined;
+  /** The keys with their values. With `prefix`, only the keys that begin with it, in ascending order. */
+  entries(options?: { readonly prefix?: string | undefined }): IterableIterator<readonly [key: string, value: Value]>;
   /** Resolves when all changes so far would survive a crash or a power failure. Rejects if they cannot be written, or without `directory`. The signal ends only the wait. */
   saved(options?: { readonly signal?: AbortSignal | undefined }): Promise<void>;
   /** Calls the listener for each event. Returns a function that removes it. */

@@ -5,6 +5,7 @@ import { pathToFileURL } from 'node:url';
 import * as today from '@engram/gossip';
 import { createHost, partsOf } from '@engram/kernel/internal/node';
 import { systemHost } from '@engram/kernel/node';
+import * as swimOfToday from '@engram/swim';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../harness/free-ports.js';
 import { buildRelease } from '../../releases/build-release.js';
@@ -37,8 +38,10 @@ function keepWriting(map: MergedMap): () => void {
   return () => clearInterval(timer);
 }
 
-const entry = pathToFileURL(join(buildRelease(lastRelease), 'packages/gossip/dist/index.js')).href;
-const released: typeof today = await import(entry);
+const load = (name: string) =>
+  import(pathToFileURL(join(buildRelease(lastRelease), `packages/${name}/dist/index.js`)).href);
+const released: typeof today = await load('gossip');
+const releasedSwim: typeof swimOfToday = await load('swim');
 
 describe('beside the last release', () => {
   test('a map opens with all the content of a released one that keeps changing', async () => {
@@ -88,15 +91,34 @@ const kinds: [string, OpenKind][] = [
   ['without', (code, options) => code.openSharedMap<number>(options)],
 ];
 
-test.for(kinds)(
-  'three maps %s a merge are upgraded one at a time under writes, and lose nothing',
-  async ([, openKind]) => {
+/** A process with a map, which over swim has the swim of the same release. */
+async function startProcess(code: typeof today, openKind: OpenKind, link: string, listen: string, peers: string[]) {
+  const { createSwim } = code === today ? swimOfToday : releasedSwim;
+  const swim = link === 'swim' ? await createSwim({ cluster: 'shop', listen, peers }) : undefined;
+  await swim?.join();
+  const map = await openKind(code, swim ? { swim } : { listen, peers });
+  const reports: string[] = [];
+  map.on('peer-reported', ({ reason }) => reports.push(reason));
+  let stopped: Promise<void> | undefined;
+  const stop = () => (stopped ??= map.close().then(() => swim?.leave().then(() => swim.close())));
+  onTestFinished(stop);
+  return { map, swim, reports, stop };
+}
+
+const kindsAndLinks = kinds.flatMap(([kind, openKind]) =>
+  ['their own port', 'swim'].map((link) => [kind, link, openKind] as const),
+);
+
+test.for(kindsAndLinks)(
+  'three maps %s a merge, over %s, are upgraded and rolled back under writes, and lose nothing',
+  async ([, link, openKind]) => {
     const soon = { timeout: 20_000 };
     const peers = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
-    const running = new Map<string, AnyKind>();
+    const running = new Map<string, Awaited<ReturnType<typeof startProcess>>>();
+    const allReports: string[][] = [];
     const expected: Record<string, number> = {};
     let writes = 0;
-    const write = (map: AnyKind): void => {
+    const write = ({ map }: { map: AnyKind }): void => {
       writes += 1;
       const key = `key ${writes}`;
       map.set(key, writes);
@@ -104,23 +126,57 @@ test.for(kinds)(
       else expected[key] = writes;
     };
     const timer = setInterval(() => running.forEach(write), 2);
-    onTestFinished(async () => {
-      clearInterval(timer);
-      await Promise.all([...running.values()].map((map) => map.close()));
-    });
+    onTestFinished(() => clearInterval(timer));
 
-    for (const code of [released, today])
+    for (const code of [released, today, released])
       for (const listen of peers) {
         const leaving = running.get(listen);
         running.delete(listen);
-        await leaving?.close();
-        running.set(listen, await openKind(code, { listen, peers }));
+        await leaving?.stop();
+        const started = await startProcess(code, openKind, link, listen, peers);
+        running.set(listen, started);
+        allReports.push(started.reports);
         await sleep(200);
+        if (code !== today) continue;
+        const latest = Object.keys(expected).slice(-6);
+        await started.map.replicated();
+        const others = [...running.values()].filter((other) => other !== started);
+        expect(latest.filter((key) => !others.some(({ map }) => map.has(key)))).toEqual([]);
       }
     clearInterval(timer);
 
     expect(writes).toBeGreaterThan(20);
-    for (const map of running.values()) await expect.poll(() => Object.fromEntries(map), soon).toEqual(expected);
+    for (const { map } of running.values()) await expect.poll(() => Object.fromEntries(map), soon).toEqual(expected);
+    expect(allReports.flat()).toEqual([]);
+  },
+);
+
+test.for(kindsAndLinks)(
+  'a map %s a merge, over %s, loses no push to a peer that was rolled back without a word',
+  async ([, link, openKind]) => {
+    const peers = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+    const peer = await startProcess(today, openKind, link, peers[0]!, peers);
+    const { map } = await startProcess(today, openKind, link, peers[1]!, peers);
+    await peer.map.close();
+    // The released map knows no peer, and so sends nothing by itself.
+    const { swim } = peer;
+    const withoutMembers = swim && {
+      name: swim.name,
+      address: swim.address,
+      members: { reachable: [] },
+      on: () => () => undefined,
+      request: swim.request.bind(swim),
+      handle: swim.handle.bind(swim),
+    };
+    await using rolledBack = await openKind(
+      released,
+      withoutMembers ? { swim: withoutMembers } : { listen: peers[0]! },
+    );
+    const reports: unknown[] = [];
+    rolledBack.on('peer-reported', (report) => reports.push(report));
+    map.set('key', 1);
+    await map.replicated();
+    expect([rolledBack.get('key'), reports]).toEqual([1, []]);
   },
 );
 

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import * as types from '@engram/conflict';
 import * as today from '@engram/gossip';
+import { instant, Random } from '@engram/kernel';
 import { expect, onTestFinished, test } from 'vitest';
 import { buildRelease } from '../../releases/build-release.js';
 import { lastRelease, refusedRelease } from '../../releases/releases.js';
@@ -107,3 +108,23 @@ test('a map that copies another peer reports the one of an older release', async
   expect(map.status().loadedFrom).toBe(source.address);
   expect(await reported).toEqual({ peer: old.address, reason: refusal });
 });
+
+test.each([0, 1])(
+  'a GossipCore of today and one of the last release become equal if number %i begins',
+  async (first) => {
+    const sides = [today, await load(lastRelease)].map(({ GossipCore }, side) => {
+      const values = new Map(Array.from({ length: 100 }, (_, at) => [`${at + 50 * side}`, side]));
+      const merge = (_tree, key, other) => values.set(key, Math.max(values.get(key) ?? 0, other)).get(key);
+      const core = new GossipCore(['tree'], { get: (_tree, key) => values.get(key), merge }, Random.fromSeed(1));
+      for (const key of values.keys()) core.handle({ kind: 'changed', tree: 'tree', key }, instant(0));
+      return { core, values };
+    });
+    const events = [[first, { kind: 'peers', peers: [`${1 - first}`] }]];
+    for (const [side, event] of events)
+      for (const effect of sides[side].core.handle(event, instant(0))) {
+        expect(effect.kind).not.toBe('peer-reported');
+        if (effect.kind === 'send') events.push([1 - side, { kind: 'received', from: `${side}`, bytes: effect.bytes }]);
+      }
+    expect([sides[0].values.size, sides[0].values]).toEqual([150, sides[1].values]);
+  },
+);

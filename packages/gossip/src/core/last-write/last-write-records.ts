@@ -10,6 +10,7 @@ import {
 } from '../map-trees.js';
 import type { Records } from '../records.js';
 import type { Basis } from '../shared-time.js';
+import { SortedKeys } from '../sorted-keys.js';
 import { Horizon, keptRemains } from './horizon.js';
 import { ReplacedWrites } from './replaced-writes.js';
 import { Stamps } from './stamps.js';
@@ -45,6 +46,8 @@ export class LastWriteRecords implements Records {
   /** Sets with a deadline are counted apart, because those that expire would leave gaps among the replaced ones. */
   readonly #serials = { lasting: 0, expiring: 1 };
   #changes: Change[] = [];
+  /** The keys that have a value, from the first search for a prefix on. */
+  #sorted: SortedKeys | undefined;
   #size = 0;
   #ticks = 0;
   #isOpen = false;
@@ -123,6 +126,16 @@ export class LastWriteRecords implements Records {
   *keys(): IterableIterator<string> {
     for (const key of this.#writes.keys()) if (this.#writes.live(key) !== undefined) yield key;
     for (const key of this.#ties.keys()) if (this.#writes.live(key) === undefined) yield key;
+  }
+
+  keysWithPrefix(prefix: string): IterableIterator<string> {
+    this.#sorted ??= new SortedKeys(this.keys());
+    return this.#sorted.withPrefix(prefix);
+  }
+
+  /** When the last set of a key that has a value ends, by the time of the map. Infinity if one has no deadline. */
+  endOf(key: string): number {
+    return Math.max(this.#writes.liveUntil(key), this.#ties.liveUntil(key));
   }
 
   set(key: string, json: string, ttlMs?: number, isTied = false): void {
@@ -258,8 +271,14 @@ export class LastWriteRecords implements Records {
 
   #valueChanged(key: string, before: string | undefined, after: string | undefined): void {
     if (before === after) return;
-    if (before === undefined) this.#size += 1;
-    if (after === undefined) this.#size -= 1;
+    if (before === undefined) {
+      this.#size += 1;
+      this.#sorted?.add(key);
+    }
+    if (after === undefined) {
+      this.#size -= 1;
+      this.#sorted?.delete(key);
+    }
     this.onValue?.(key, before, after);
   }
 }

@@ -59,6 +59,12 @@ export class TiedKeys {
     return this.#live.size === 0 ? undefined : this.#live.get(key);
   }
 
+  /** The latest `liveUntil` among the living owners. */
+  liveUntil(key: string): number {
+    const living = (this.#ownersOf.get(key) ?? none).filter((owner) => this.owners.isAlive(owner));
+    return Math.max(0, ...living.map((owner) => this.table.liveUntil(owner + key)));
+  }
+
   /** Whether this process has tied the key, even if it has deleted it since. */
   isOwn(key: string): boolean {
     return this.owners.keysOf(this.#context.self)?.has(key) === true;

@@ -90,6 +90,13 @@ export class WriteTable implements Remains {
     return this.#ifLive(key, this.#texts.get(key));
   }
 
+  /** When this process ends the set of a key. Infinity if that has no deadline, and 0 if the key has no value. */
+  liveUntil(key: string): number {
+    const text = this.live(key);
+    if (text === undefined) return 0;
+    return (this.#isOwn(text) ? this.#endOf(key, text) : deadlineOf(text)) || Infinity;
+  }
+
   /** Takes a write of this process, which is later than all others. */
   write(key: string, text: string): void {
     this.#replace(key, this.#texts.get(key), text);
