@@ -2,7 +2,7 @@ import type { Cue, MemoryFilter } from './cue.js';
 import type { Due } from './due.js';
 import type { FieldsInRange } from './match/field-magnitudes.js';
 import { soughtFields } from './match/fields.js';
-import { fieldsTest, testsOf, valueMeets, type FieldTest } from './match/match.js';
+import { fieldsTest, testsOf, valueTest, type FieldTest } from './match/match.js';
 import { markFor, marksFor, searchesFor } from './match/packs.js';
 import type { Memory } from './memory.js';
 import type { MemoryTable } from './table/memory-table.js';
@@ -105,8 +105,10 @@ function conditionOf(table: MemoryTable, test: FieldTest): Condition {
   const isSought = vocabulary.magnitudes.packTest(searches);
   const hashes = searches.flatMap((search) => search.hashes);
   const few = test.kind === 'range' ? undefined : textIndex.signatures.candidates(hashes, candidateShare * table.size);
-  if (few !== undefined) return { terms: unpacked.terms.concat(few.filter(isSought)) };
-  return { ...unpacked, packs: { marks, isMetBy: (ordinal) => textIndex.packs.some(ordinal, isSought) } };
+  if (few === undefined)
+    return { ...unpacked, packs: { marks, isMetBy: (ordinal) => textIndex.packs.some(ordinal, isSought) } };
+  const found = few.filter(({ term, only }) => isSought(term, only));
+  return { terms: unpacked.terms.concat(found.map(({ term }) => term)) };
 }
 
 function termsOf({ vocabulary }: MemoryTable, kind: 'tag' | 'field', texts: readonly string[]): Terms {
@@ -199,12 +201,17 @@ function postingsOf({ postings }: MemoryTable, terms: Terms): number {
   return terms.reduce((total, term) => total + postings.count(term), 0);
 }
 
-/** The same for a memory that is at hand, as in a list. */
+/** The same for memories that are at hand, as in a list. */
+export function recordFilter(filter: MemoryFilter): (memory: Memory) => boolean {
+  const { afterMs = -Infinity, beforeMs = Infinity } = filter;
+  const tests = testsOf(filter.metadata, filter.match).map((test) => ({ key: test.key, meets: valueTest(test) }));
+  return ({ whenMs, metadata }) =>
+    whenMs >= afterMs && whenMs < beforeMs && tests.every(({ key, meets }) => meets(metadata?.[key]));
+}
+
+/** For a single memory. */
 export function passes(filter: MemoryFilter, memory: Memory): boolean {
-  const { afterMs = -Infinity, beforeMs = Infinity, metadata, match } = filter;
-  if (memory.whenMs < afterMs || memory.whenMs >= beforeMs) return false;
-  if ((metadata ?? match) === undefined) return true;
-  return testsOf(metadata, match).every((test) => valueMeets(test, memory.metadata?.[test.key]));
+  return recordFilter(filter)(memory);
 }
 
 /** Whether the fields of a memory pass `metadata` and `match`. */

@@ -64,14 +64,14 @@ export class FieldMagnitudes implements ImagePart {
     return { includes, next };
   }
 
-  /** Returns whether one of the searches finds something in a pack. Valid until the vocabulary changes. */
-  packTest(searches: readonly PackSearch[]): (term: number) => boolean {
+  /** Returns `findsInPack` for a term. Valid until the vocabulary changes. */
+  packTest(searches: readonly PackSearch[]): (term: number, only?: number) => boolean {
     const marks = this.#marks;
     const sought = searches.map(({ label }) => markOf(label, packScale));
-    return (term) => {
+    return (term, only) => {
       if (!sought.includes(marks[term]!)) return false;
       const { characters, start } = this.#terms.letters(term);
-      return findsInPack(searches, characters, start);
+      return findsInPack(searches, characters, start, only);
     };
   }
 

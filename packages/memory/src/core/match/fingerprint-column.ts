@@ -62,14 +62,21 @@ export class SoughtTexts {
     const fingerprints = this.#fingerprints;
     const count = units[start]!;
     if ((fingerprints.length / fingerprintUnits) * rowsPerSearch > count) return this.#scan(units, start, accepts);
-    for (let at = 0; at < fingerprints.length; at += fingerprintUnits) {
-      const first = fingerprints[at]!;
-      // Fingerprints are spread evenly, so the row is near this one.
-      let row = (first * count) >>> 16;
-      while (row > 0 && units[start + row]! >= first) row--;
-      for (; row < count && units[start + 1 + row]! <= first; row++)
-        if (this.#isInRow(at, units, start, row) && accepts(row)) return true;
-    }
+    for (let index = 0; index * fingerprintUnits < fingerprints.length; index++)
+      if (this.isOneIn(index, units, start, accepts)) return true;
+    return false;
+  }
+
+  /** The same for the text with this index. */
+  isOneIn(index: number, units: Uint16Array, start: number, accepts: (row: number) => boolean = anyRow): boolean {
+    const at = index * fingerprintUnits;
+    const first = this.#fingerprints[at]!;
+    const count = units[start]!;
+    // Fingerprints are spread evenly, so the row is near this one.
+    let row = (first * count) >>> 16;
+    while (row > 0 && units[start + row]! >= first) row--;
+    for (; row < count && units[start + 1 + row]! <= first; row++)
+      if (this.#isInRow(at, units, start, row) && accepts(row)) return true;
     return false;
   }
 

@@ -68,19 +68,37 @@ function testsOfMatch(match: Match): FieldTest[] {
   });
 }
 
-/** Whether a memory passes that has this under the key of the test. No fingerprint takes part. */
-export function valueMeets(test: FieldTest, value: unknown): boolean {
+/** Returns whether a memory passes that has a value under the key of the test. No fingerprint takes part. */
+export function valueTest(test: FieldTest): (value: unknown) => boolean {
   const seesMembers = test.kind === 'range' || test.seesMembers;
-  const values = seesMembers && Array.isArray(value) ? (value as unknown[]) : [value];
-  if (test.kind === 'range')
-    return values.some((each) => isShortScalar(each) && isInRange(test.range, magnitudeOfValue(each)));
-  const sought = new Set<unknown>(test.texts.flatMap(valuesWithText));
-  return values.some((each) => sought.has(each)) === (test.kind === 'any');
+  const isSought =
+    test.kind === 'range'
+      ? (value: unknown): boolean => isShortScalar(value) && isInRange(test.range, magnitudeOfValue(value))
+      : hasTextAmong(test.texts);
+  return (value) =>
+    (seesMembers && Array.isArray(value) ? value.some(isSought) : isSought(value)) === (test.kind !== 'none');
 }
 
-/** Writing each number of an array as a text would take ten times as long. */
-function valuesWithText(text: string): Scalar[] {
-  return [text, Number(text), true, false].filter((value) => String(value) === text);
+/** Writing each number of an array as a text would take ten times as long, and a `Set` would make V8 intern each text. */
+function hasTextAmong(texts: readonly string[]): (value: unknown) => boolean {
+  const sorted = texts.toSorted();
+  const others = new Set<unknown>(texts.flatMap(otherValuesWithText));
+  return (value) => (typeof value === 'string' ? isInSorted(sorted, value) : others.has(value));
+}
+
+function otherValuesWithText(text: string): Scalar[] {
+  return [Number(text), true, false].filter((value) => String(value) === text);
+}
+
+function isInSorted(sorted: readonly string[], text: string): boolean {
+  let low = 0;
+  let high = sorted.length - 1;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (sorted[middle]! < text) low = middle + 1;
+    else high = middle;
+  }
+  return sorted[low] === text;
 }
 
 /** Returns the same test for the `fieldsOf` a memory. */

@@ -13,6 +13,13 @@ const probes = 6;
 /** The first groups have no words and name all their packs, so that a few packs do not pay for a whole group. */
 const groupsWithoutWords = 2;
 
+/** A pack that may have a sought value. */
+export interface Candidate {
+  readonly term: number;
+  /** If the pack can have only one of the hashes, its index. */
+  readonly only: number | undefined;
+}
+
 /**
  * Names the packs that may have a value, so that a filter reads few of them. Each pack has a Bloom filter. Those of one length are
  * bit-sliced in groups, so that one word answers a probe for 32 packs (signature files; Faloutsos and Christodoulakis).
@@ -69,16 +76,21 @@ export class PackSignatures implements ImagePart {
     this.#classes[group] = 0;
   }
 
-  /** The terms of all packs that have one of the hashes, and of a few others. Undefined if they are more than `countMax`. */
-  candidates(hashes: readonly number[], countMax: number): number[] | undefined {
+  /** All packs that have one of the hashes, and a few others. Undefined if they are more than `countMax`. */
+  candidates(hashes: readonly number[], countMax: number): Candidate[] | undefined {
     const steps = hashes.map(stepOf);
-    const terms: number[] = [];
+    const onlyByLane = new Array<number | undefined>(lanes).fill(undefined);
+    const candidates: Candidate[] = [];
     for (let group = 0; group < this.#groups; group++) {
-      let left = this.#classes[group] === 0 ? this.#used[group]! : this.#lanesWith(group, hashes, steps);
-      for (; left !== 0; left &= left - 1) terms.push(this.#terms[group * lanes + 31 - Math.clz32(left & -left)]!);
-      if (terms.length > countMax + groupsWithoutWords * lanes) return undefined;
+      const hasWords = this.#classes[group] !== 0;
+      let left = hasWords ? this.#lanesWith(group, hashes, steps, onlyByLane) : this.#used[group]!;
+      for (; left !== 0; left &= left - 1) {
+        const lane = lowestLane(left);
+        candidates.push({ term: this.#terms[group * lanes + lane]!, only: hasWords ? onlyByLane[lane] : undefined });
+      }
+      if (candidates.length > countMax + groupsWithoutWords * lanes) return undefined;
     }
-    return terms;
+    return candidates;
   }
 
   /** Without the slices. */
@@ -101,7 +113,13 @@ export class PackSignatures implements ImagePart {
     this.#places = image.array(this.#places);
   }
 
-  #lanesWith(group: number, hashes: readonly number[], steps: readonly number[]): number {
+  /** @param onlyByLane Gets the `only` of each lane in the result. */
+  #lanesWith(
+    group: number,
+    hashes: readonly number[],
+    steps: readonly number[],
+    onlyByLane: Candidate['only'][],
+  ): number {
     const page = this.#slices.pageOf(this.#addresses[group]!);
     const start = offsetOf(this.#addresses[group]!);
     const mask = (1 << this.#classes[group]!) - 1;
@@ -109,6 +127,10 @@ export class PackSignatures implements ImagePart {
     for (let at = 0; at < hashes.length; at++) {
       let having = allLanes;
       for (let probe = 0; probe < probes; probe++) having &= page[start + ((hashes[at]! + probe * steps[at]!) & mask)]!;
+      for (let left = having; left !== 0; left &= left - 1) {
+        const lane = lowestLane(left);
+        onlyByLane[lane] = (found & (1 << lane)) === 0 ? at : undefined;
+      }
       found |= having;
     }
     return found;
@@ -142,6 +164,10 @@ export class PackSignatures implements ImagePart {
     this.#terms = grown(this.#terms, groups * lanes);
     return this.#groups++;
   }
+}
+
+function lowestLane(bits: number): number {
+  return 31 - Math.clz32(bits & -bits);
 }
 
 /** The distance between the probes of a hash. An odd one reaches no word twice. */

@@ -159,3 +159,25 @@ test('a filter reads few of the packs that lack its value, and a table takes und
   expect([...filterOf(table, { match: { a: { in: texts } } }).members.ordinals]).toEqual([300]);
   expect(table.bytes / (400 * 80)).toBeLessThan(20);
 });
+
+test.each(['uuids', 'integers'])('`in` and `nin` find the packs that have one or several of 100 %s', (name) => {
+  const random = new Random(2n);
+  const table = new MemoryTable();
+  const arrays = times(600, () => times(65, () => kinds[name](random)));
+  // In the last memory, `z` is a further key. The hashes for such packs follow those for arrays.
+  const further = { ...keysOf(64, () => null), z: arrays[0][0] };
+  for (const [at, z] of arrays.entries()) table.add(memoryWith(`m${at}`, 'tea', { metadata: { z } }));
+  table.add(memoryWith('m600', 'tea', { metadata: further }));
+  table.readTexts();
+  const holders = times(50, (at) => 12 * at);
+  const values = holders.flatMap((at) => [arrays[at][0], at % 24 === 0 ? arrays[at][9] : kinds[name](random)]);
+  const passing = (z) => times(601, (at) => at).filter(filterOf(table, { match: { z } }));
+  expect(passing({ in: values })).toEqual([...holders, 600]);
+  expect(passing({ nin: values })).toEqual(times(600, (at) => at).filter((at) => !holders.includes(at)));
+});
+
+test('a member that an array repeats takes no more room', () => {
+  const members = ['ada', 7, '7', 'bob', 0.5, '2026-05-01', true, 'true'];
+  const repeated = (count) => fieldsOf({ a: times(count, (at) => members[at % members.length]) });
+  expect(repeated(3_000)).toEqual(repeated(65));
+});

@@ -42,17 +42,24 @@ const boundsBelow = 2 ** 53;
 export function packsOfArray(key: string, members: readonly Scalar[]): string[] {
   const texts: string[] = [];
   const sizes = new Map<string, number[]>();
-  for (const member of new Set(members)) {
+  for (const member of members) {
     const sized = sizeOf(member);
     if (sized?.kind !== kinds.numbers) texts.push(String(member));
     if (sized !== undefined) sizes.getOrInsertComputed(sized.kind, () => []).push(sized.size);
   }
-  const packs = inPacks(texts, packLabel(key, kinds.texts), (some) => [fingerprintColumn(some).units]);
-  for (const [kind, all] of sizes)
-    packs.push(
-      ...inPacks([...new Set(all)], packLabel(key, kind), (some) => [sizeColumn(new Float64Array(some).sort())]),
-    );
+  const packs = inPacks(distinct(texts.sort()), packLabel(key, kinds.texts), (some) => [fingerprintColumn(some).units]);
+  for (const [kind, all] of sizes) {
+    const ascending = distinct(new Float64Array(all).sort());
+    packs.push(...inPacks(ascending, packLabel(key, kind), (some) => [sizeColumn(new Float64Array(some))]));
+  }
   return packs.length === 0 ? packs : [packMark(key), ...packs];
+}
+
+/** A `Set` would make V8 intern each text. That takes tens of MiB under load, which only a full collection frees. */
+function distinct<Row>(sorted: ArrayLike<Row>): Row[] {
+  const rows: Row[] = [];
+  for (let at = 0; at < sorted.length; at++) if (at === 0 || sorted[at] !== sorted[at - 1]) rows.push(sorted[at]!);
+  return rows;
 }
 
 /** The value of a further key, or a member of its short array. */
@@ -117,8 +124,11 @@ function asText(units: Uint16Array): string {
 /** What a test seeks in the packs with one label. */
 export interface PackSearch {
   readonly label: string;
-  /** @param start Where the columns of a pack begin. */
-  readonly finds: (units: Uint16Array, start: number) => boolean;
+  /**
+   * @param start Where the columns of a pack begin.
+   * @param only The index of the only one of `hashes` that the pack can have.
+   */
+  readonly finds: (units: Uint16Array, start: number, only?: number) => boolean;
   /** A pack in which it finds something has one of these among its `hashesInPack`, unless the test is a range. */
   readonly hashes: readonly number[];
 }
@@ -160,7 +170,8 @@ function searchesForSizes(key: string, ofKinds: readonly string[], ranges: reado
   const reader = new SizeReader();
   const labels = ofKinds.map((kind) => packLabel(key, kind));
   const soughtLabels = new SoughtTexts(labels);
-  const inArray: PackSearch['finds'] = (units, start) => reader.open(units, start).hasSizeIn(ranges);
+  const inArray: PackSearch['finds'] = (units, start, only) =>
+    reader.open(units, start).hasSizeIn(only === undefined ? ranges : [ranges[only]!]);
   const underFurtherKeys: PackSearch['finds'] = (units, start) =>
     soughtLabels.isIn(units, start, (row) => {
       const size = reader.open(units, fingerprintColumnEnd(units, start)).sizeAt(row);
@@ -178,7 +189,9 @@ function searchesForSizes(key: string, ofKinds: readonly string[], ranges: reado
 function searchesForTexts(label: string, texts: readonly string[]): PackSearch[] {
   if (texts.length === 0) return [];
   const sought = new SoughtTexts(texts);
-  return [searchOf(label, (units, start) => sought.isIn(units, start), sought.hashes)];
+  const finds: PackSearch['finds'] = (units, start, only) =>
+    only === undefined ? sought.isIn(units, start) : sought.isOneIn(only, units, start);
+  return [searchOf(label, finds, sought.hashes)];
 }
 
 function searchOf(label: string, finds: PackSearch['finds'], hashesOfRows: readonly number[]): PackSearch {
@@ -220,12 +233,27 @@ function rowHasher(kind: string, units: Uint16Array, start: number): ((row: numb
   }
 }
 
-/** Whether one of the searches finds something in the pack that begins at `start`. */
-export function findsInPack(searches: readonly PackSearch[], units: Uint16Array, start: number): boolean {
-  for (const { label, finds } of searches) {
+/**
+ * Whether one of the searches finds something in the pack that begins at `start`.
+ *
+ * @param only Among the `hashes` of all searches in a row, the index of the only one that the pack can have.
+ */
+export function findsInPack(
+  searches: readonly PackSearch[],
+  units: Uint16Array,
+  start: number,
+  only?: number,
+): boolean {
+  let hashesBefore = 0;
+  for (const { label, finds, hashes } of searches) {
     let at = 0;
     while (at < label.length && units[start + at] === label.charCodeAt(at)) at++;
-    if (at === label.length) return finds(units, start + at);
+    if (at === label.length) {
+      if (only === undefined) return finds(units, start + at);
+      const own = only - hashesBefore;
+      return own >= 0 && own < hashes.length && finds(units, start + at, own);
+    }
+    hashesBefore += hashes.length;
   }
   return false;
 }

@@ -3,7 +3,7 @@ import { isMemoryId } from '@engram/kernel/internal/core';
 import { isOutOfMemory } from '@engram/kernel/internal/node';
 import { checkListFilter, hasOtherParts, type Cue } from '../../core/cue.js';
 import { hasEnded, lifetimeOf, type Due } from '../../core/due.js';
-import { passes } from '../../core/filters.js';
+import { recordFilter } from '../../core/filters.js';
 import type { Memory } from '../../core/memory.js';
 import { allSupersededBy } from '../../core/metadata.js';
 import { ListMatches } from '../../core/list-matches.js';
@@ -77,9 +77,10 @@ export class StoreLists {
     if (state === undefined) return { memories: [] };
     const due = this.#parts.due.of(space, asOfMs);
     const sought = { cue: { ...filter, tags: tag === undefined ? [] : [tag] }, due };
+    const passes = recordFilter(filter);
     const isListed = (memory: Memory): boolean =>
       (tag === undefined || memory.tags.includes(tag)) &&
-      passes(filter, memory) &&
+      passes(memory) &&
       (due === undefined || !hasEnded(lifetimeOf(memory), due));
     // One more tells whether there is a next page.
     const wanted = 1 + (limit >= 1 && limit < options.listScanMax ? limit : options.listScanMax);

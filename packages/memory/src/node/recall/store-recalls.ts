@@ -3,7 +3,7 @@ import { checkOptions, describeValue } from '@engram/kernel/internal/core';
 import { isOutOfMemory, outOfMemory, type LongWork } from '@engram/kernel/internal/node';
 import { internalOption } from '@engram/kernel/internal/options';
 import type { Cue, RecallOptions, RecallResult } from '../../core/cue.js';
-import { passes } from '../../core/filters.js';
+import { recordFilter } from '../../core/filters.js';
 import type { Memory } from '../../core/memory.js';
 import { readCue, rememberCue, type ReadCue } from '../../core/text/cue-terms.js';
 import { hasRelatedTerms, loadRelatedTerms } from '../../core/text/related-terms.js';
@@ -220,7 +220,8 @@ export class StoreRecalls {
   /** Must be called before the index changes again. */
   #take(state: SpaceState, cue: Cue, { hits }: RecallResult, { best }: Recall): void {
     this.#source.expectOpen();
-    best.add(state.space, hits, (id) => ifPassing(cue, this.#recordOf(state, id)));
+    const passes = (cue.metadata ?? cue.match) === undefined || hits.length === 0 ? undefined : recordFilter(cue);
+    best.add(state.space, hits, (id) => ifPassing(this.#recordOf(state, id), passes));
     this.#source.scored.clear();
   }
 
@@ -240,11 +241,11 @@ export class StoreRecalls {
 }
 
 /** The index knows the texts in packs only by their fingerprints, so the record decides whether a hit passes. */
-function ifPassing(cue: Cue, record: HitRecord | undefined): HitRecord | undefined {
-  if (record === undefined || (cue.metadata ?? cue.match) === undefined) return record;
+function ifPassing(record: HitRecord | undefined, passes?: (memory: Memory) => boolean): HitRecord | undefined {
+  if (record === undefined || passes === undefined) return record;
   const decode = (): Memory | undefined => {
     const memory = record.decode();
-    return memory !== undefined && passes(cue, memory) ? memory : undefined;
+    return memory !== undefined && passes(memory) ? memory : undefined;
   };
   return { bytes: record.bytes, decode };
 }
