@@ -32,8 +32,12 @@ export function captureOutput(
   // The console of a test runner has streams of its own, which some loggers write to.
   const { _stdout, _stderr } = console as { _stdout?: object; _stderr?: object };
   for (const stream of new Set([process.stdout, process.stderr, _stdout, _stderr])) {
+    if (!stream) continue;
     const name = stream === process.stdout || stream === _stdout ? 'stdout' : 'stderr';
-    if (stream) divert(stream, 'write', (args) => (write(name, args[0] as Data, args.at(-1)), true));
+    divert(stream, 'write', (args) => {
+      write(name, args[0] as Data, args.at(-1));
+      return true;
+    });
   }
 
   const toDescriptor = (args: unknown[]): number => {

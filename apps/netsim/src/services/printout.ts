@@ -10,7 +10,10 @@ export class Printout {
   #omitted = 0;
 
   add(stream: Stream, atMs: number, writer: string, text: string): void {
-    if (this.#characters >= charactersMax) return void this.#omitted++;
+    if (this.#characters >= charactersMax) {
+      this.#omitted++;
+      return;
+    }
     const line = `${seconds(atMs)}, ${writer}: ${text}`;
     this.#characters += line.length;
     this.#lines.push({ stream, text: line });
