@@ -67,6 +67,15 @@ test.each(calls)('%s passes if its limit is raised too', async (what, call) => {
   expect(heard.n0).toEqual(what === 'a broadcast' ? [large] : []);
 });
 
+test('a call may overtake one that waits for the trial of its size', async () => {
+  const { sim } = await start([old, raised], [undefined, raised]);
+  const requests = [
+    sim.node('n1').request('n0', new Uint8Array(large)),
+    sim.node('n1').request('n0', '3000', { topic: 'slow' }),
+  ];
+  expect(await sim.outcome(Promise.all(requests))).toBe('n0,n0');
+});
+
 test('a request above the limit of such a relay fails alone', async () => {
   const { sim } = await start([old], [undefined, raised], [undefined, raised]);
   sim.cutLink('n1', 'n2');

@@ -38,6 +38,7 @@ interface Call extends Pick<StartCall, 'to' | 'topic' | 'timeoutMs'> {
   bytes: Uint8Array | undefined;
   /** Defined once it is sent. */
   line: Line<Call> | undefined;
+  idOnLine: number;
 }
 
 /** One process of a member. */
@@ -129,6 +130,7 @@ export class Caller {
       checkedBytes,
       isOnTrial: false,
       line: undefined,
+      idOnLine: 0,
       deadline,
     };
     this.#calls.set(id, call);
@@ -379,9 +381,9 @@ export class Caller {
   }
 
   #replied(line: Line<Call>, reply: Reply): void {
-    const call = this.#calls.get(reply.id);
+    const call = line.sent.get(reply.id);
     // The reply may have crossed a cancel.
-    if (call?.line !== line) return;
+    if (!call) return;
     this.#remove(call);
     if (reply.kind === 'answer')
       return this.#context.emit({ kind: 'call-answered', call: call.id, bytes: reply.bytes });
@@ -411,19 +413,20 @@ export class Caller {
   #send(peer: Peer, line: Line<Call>, now: Instant): void {
     for (const call of peer.waiting) {
       if (!line.connection.hasRoom || line.sent.size >= this.#context.limits.callsPerConnectionMax) break;
-      const { id, topic, deadline } = call;
+      const { topic, deadline } = call;
       // Its wake is due, and reports the timeout.
       if (deadline <= now) continue;
       if (call.checkedBytes > line.connection.safeBytes && !this.#fits(call, line, now)) continue;
       const bytes = call.bytes!;
       const timeoutMs = Math.ceil(msBetween(now, deadline));
+      const id = line.add(call, call.id);
       line.connection.send(
         topic === undefined ? { kind: 'message', id, bytes } : { kind: 'request', id, timeoutMs, topic, bytes },
       );
       call.bytes = undefined;
       call.line = line;
+      call.idOnLine = id;
       peer.waiting.delete(call);
-      line.sent.add(call);
       this.#countWaiting(peer, -bytes.length);
     }
   }
@@ -472,9 +475,9 @@ export class Caller {
   }
 
   #withdraw(call: Call, now: Instant): void {
-    const { peer, id, line } = call;
+    const { peer, idOnLine, line } = call;
     this.#remove(call);
-    line?.connection.send({ kind: 'cancel', id });
+    line?.connection.send({ kind: 'cancel', id: idOnLine });
     // The response shows that the handler was slow, and that the connection is not broken in silence.
     line?.expectResponse(now);
     this.#proceed(peer, now);
@@ -488,14 +491,14 @@ export class Caller {
   /** A line cannot be used any more. */
   #lose(peer: Peer, line: Line<Call>, error: CallError): void {
     if (line === peer.line) return this.#drop(peer, error);
-    this.#failAll(line.sent, error);
+    this.#failAll(line.sent.values(), error);
     this.#closeRetired(peer, line);
   }
 
   #drop(peer: Peer, error: CallError): void {
     if (this.#peers.get(peer.name) !== peer) return;
     const lines = [peer.retired, peer.line].filter((line) => line !== undefined);
-    for (const { sent } of lines) this.#failAll(sent, error);
+    for (const { sent } of lines) this.#failAll(sent.values(), error);
     this.#failAll(peer.waiting, error);
     this.#peers.delete(peer.name);
     this.#unconnected.delete(peer);
@@ -515,7 +518,7 @@ export class Caller {
     connection.close();
   }
 
-  #failAll(calls: ReadonlySet<Call>, error: CallError): void {
+  #failAll(calls: Iterable<Call>, error: CallError): void {
     for (const call of calls) {
       this.#fail(call, error);
       this.#remove(call);
@@ -530,7 +533,8 @@ export class Caller {
     this.#calls.delete(call.id);
     this.#callDeadlines.delete(call);
     this.#rareMessages.delete(call);
-    (call.line?.sent ?? call.peer.waiting).delete(call);
+    if (call.line) call.line.sent.delete(call.idOnLine);
+    else call.peer.waiting.delete(call);
     this.#countWaiting(call.peer, -(call.bytes?.length ?? 0));
     // A trial may outlast the call, and must not keep its payload.
     call.bytes = undefined;

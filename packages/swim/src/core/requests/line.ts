@@ -11,8 +11,10 @@ import type { Route } from './route-table.js';
 export class Line<Call> {
   readonly connection: Connection;
   readonly route: Route;
-  readonly sent = new Set<Call>();
+  /** By the id that each call has on this line. */
+  readonly sent = new Map<number, Call>();
   readonly #context: CallContext;
+  #lastId = 0;
   #health: 'responsive' | 'pinged' | 'silent' = 'responsive';
   /** When the health gets worse, unless a frame arrives. */
   #quietAt: Instant | undefined;
@@ -35,6 +37,13 @@ export class Line<Call> {
 
   get nextDeadline(): Instant | undefined {
     return earliest(this.#quietAt, this.#giveUpAt);
+  }
+
+  /** Returns the id of the call on this line. A member rejects an id that does not rise, so a call that was overtaken gets a new one. */
+  add(call: Call, id: number): number {
+    this.#lastId = Math.max(id, this.#lastId + 1);
+    this.sent.set(this.#lastId, call);
+    return this.#lastId;
   }
 
   /** A frame has arrived. */
