@@ -33,6 +33,7 @@ test('a value that is not an object of options is refused and described', () => 
     [null, 'null'],
     ['orders', '"orders"'],
     [[], 'an array of 0'],
+    [new AbortController().signal, 'a signal'],
   ] as const) {
     expect(() => check(given)).toThrow(`createThing takes an object of options, not ${as}`);
   }

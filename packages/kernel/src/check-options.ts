@@ -22,7 +22,8 @@ export function checkOptions<Options extends object>(
   known: Readonly<Record<keyof Options, unknown>>,
 ): void {
   if (typeof options !== 'object' || options === null || hidesItsOptions(options)) {
-    throw new EngramError('invalid_options', `${maker} takes an object of options, not ${describeValue(options)}`, {
+    const given = isSignal(options) ? 'a signal' : describeValue(options);
+    throw new EngramError('invalid_options', `${maker} takes an object of options, not ${given}`, {
       hint: `Its options are ${publicNames(known).join(', ')}.`,
     });
   }
@@ -51,7 +52,11 @@ function publicNames(known: Readonly<Record<string, unknown>>): string[] {
   return Object.keys(known).filter((name) => known[name] !== internalOption);
 }
 
-/** A Map, a URLSearchParams or a promise has no keys of its own, and would pass for no options at all. */
+/** A Map, a URLSearchParams, a promise or a signal has no keys of its own, and would pass for no options at all. */
 function hidesItsOptions(options: object): boolean {
-  return Symbol.iterator in options || 'then' in options;
+  return Symbol.iterator in options || 'then' in options || isSignal(options);
+}
+
+function isSignal(value: unknown): boolean {
+  return typeof value === 'object' && value !== null && 'throwIfAborted' in value;
 }
