@@ -1,5 +1,7 @@
 /** Each option that differs between processes either works, or is reported at once. */
 import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { generateKey } from '@engram/kernel/internal/node';
 import { expect, test, vi } from 'vitest';
 import { openSharedMap } from '../index.js';
@@ -17,6 +19,19 @@ test('a map with another name is reported', async () => {
   await using map = await openSharedMap({ name: 'flag', peers: [source.address] });
   expect(await once(map, 'peer-reported')).toMatchObject([{ reason: expect.stringContaining('the map flags') }]);
 });
+
+test.each([{}, { key: generateKey() }])(
+  'another program is not taken for a map with another key: %#',
+  async (options) => {
+    await using program = createServer((_, response) => response.end(`<html>${'x'.repeat(100_000)}`));
+    await once(program.listen(0, '127.0.0.1'), 'listening');
+    const peers = [`127.0.0.1:${(program.address() as AddressInfo).port}`];
+    await using map = await openSharedMap({ ...options, peers });
+    const [{ reason }] = await once(map, 'peer-reported');
+    expect(reason).toBe(`it is no shared map, and answered 200: <html>${'x'.repeat(194)}`);
+    expect(map.status()).toMatchObject({ loaded: false, peers: [{ reachable: false }] });
+  },
+);
 
 test('peers with other limits, times and markers stay equal', async () => {
   await using first = await openSharedMap(Math.max, { messageBytesMax: 1, answerMs: 5_000, collectDeletes: true });

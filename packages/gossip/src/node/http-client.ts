@@ -23,6 +23,8 @@ const outcomesOfConnecting: Partial<Record<string, Outcome>> = {
 export interface Response {
   readonly status: number;
   readonly body: Buffer;
+  /** Whether it has the header with which a map marks its successes. */
+  readonly isOfMap: boolean;
 }
 
 /** Sends the requests of a map: as HTTP at first, and over a channel once a peer has offered one. */
@@ -48,7 +50,7 @@ export class HttpClient {
     if (!channel?.isOpen || (hasRealKinds && !channel.takesRealKinds))
       return this.#post(to, sealed, hasRealKinds, onLate);
     const body = await channel.request(sealed);
-    return body ? { status: 200, body } : 'unanswered';
+    return body ? { status: 200, body, isOfMap: true } : 'unanswered';
   }
 
   /** A kept connection would tie a name or a balanced address to the process that it first led to. */
@@ -120,7 +122,8 @@ export class HttpClient {
       sent.on('response', (incoming) => {
         hasResponse = true;
         const status = incoming.statusCode!;
-        if (incoming.headers[channelHeader] === channelProtocol) this.#upgrade(to);
+        const isOfMap = incoming.headers[channelHeader] === channelProtocol;
+        if (isOfMap) this.#upgrade(to);
         // A success without the header does not come from a map that has read the message.
         const isUnread = status === 404 || (status === 200 && incoming.headers[startHeader] === undefined);
         if (hasRealKinds && isUnread) {
@@ -128,8 +131,8 @@ export class HttpClient {
           return resolve('lacks-real-kinds');
         }
         bodyOf(incoming).then(
-          (body) => (isLate ? onLate : resolve)({ status, body }),
-          () => resolve(status === 200 ? 'unanswered' : { status, body: Buffer.alloc(0) }),
+          (body) => (isLate ? onLate : resolve)({ status, body, isOfMap }),
+          () => resolve(status === 200 ? 'unanswered' : { status, body: Buffer.alloc(0), isOfMap }),
         );
       });
       sent.end(framed([sealed]));

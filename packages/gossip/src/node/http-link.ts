@@ -30,6 +30,8 @@ const nameHeader = 'x-gossip-map';
 /** For a name that HTTP would refuse or trim. In `nameHeader`, its encoding could be the name of another map. */
 const encodedNameHeader = 'x-gossip-map-encoded';
 const refreshMs = 10_000;
+/** Of a response in a report. That of another program may be a whole page. */
+const shownBytesMax = 200;
 /** How long an opening map waits for the addresses behind its peers' names. */
 const firstLookupMs = 1_000;
 
@@ -172,10 +174,11 @@ export class HttpLink implements Link {
     return typeof response === 'string' ? response : this.#responded(to, response);
   }
 
-  async #responded(from: string, { status, body }: Response): Promise<Outcome> {
-    if (status === 200)
-      return body.length === 0 || (await this.#receive(from, framesOf(body))) ? 'delivered' : 'denied';
-    this.#listener?.refused(from, `it answered ${status}: ${body.toString()}`);
+  async #responded(from: string, { status, body, isOfMap }: Response): Promise<Outcome> {
+    if (status === 200 && (body.length === 0 || (await this.#receive(from, framesOf(body))))) return 'delivered';
+    if (status === 200 && isOfMap) return 'denied';
+    const answer = `answered ${status}: ${body.toString('utf8', 0, shownBytesMax)}`;
+    this.#listener?.refused(from, status === 200 ? `it is no shared map, and ${answer}` : `it ${answer}`);
     if (status === 403) return 'denied';
     // A gateway has timed out, or the map has refused this one message. Any other status says that the map is not there.
     return status === 504 || status === 413 ? 'unanswered' : 'absent';
