@@ -47,7 +47,9 @@ export class Cutoff<Hit> {
   }
 
   #isWorse(hit: Hit): boolean {
+    const { order } = this.#hitOrder;
     const worst = this.#best[this.#limit - 1];
-    return worst !== undefined && compare(this.#hitOrder.order, worst, hit) < 0;
+    // An order such as `a > b ? 1 : -1` gives -1 for a tie, in both directions.
+    return worst !== undefined && compare(order, worst, hit) < 0 && !(compare(order, hit, worst) < 0);
   }
 }

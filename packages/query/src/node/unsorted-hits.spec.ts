@@ -97,6 +97,9 @@ for (const [form, answerWith] of Object.entries(forms)) {
   ])(`${form} may have ties in any order, for which the order gives %s`, async (_, order) => {
     const search = searchOf({ shop: [answerWith(['1z', '1a', '2m'])] }, order);
     expect(await search('', { limit: 3 })).toMatchObject({ hits: { length: 3 }, partial: false });
+    const beside = searchOf({ early: [async () => ['1a', '2a', '2b']], late: [answerWith(['2c', '3a'])] }, order);
+    const { hits } = await beside('', { limit: 3 });
+    expect(hits.map(([digit]) => digit)).toEqual(['1', '2', '2']);
   });
 }
 
