@@ -32,8 +32,12 @@ interface Stall {
   readonly number: number;
   readonly sinceMs: number;
   readonly untilMs: number;
+  /** Whether a server that closes meanwhile waits long enough to send its lines. */
+  readonly isBrief: boolean;
 }
 
+/** How long a server that closes waits for its lines to arrive. */
+export const flushMs = 2_000;
 /** A new server has this long to meet the others. */
 export const startMs = 10_000;
 const tickMs = 1_000;
@@ -61,7 +65,7 @@ export class LossWatch {
   readonly #reports = new Map<string, Map<string, ReceivedReport>>();
   /** By the members with which this process has not caught up. */
   readonly #stalls = new Map<string, Stall>();
-  #lastStall: Stall = { number: 0, sinceMs: -Infinity, untilMs: -Infinity };
+  #lastStall: Stall = { number: 0, sinceMs: -Infinity, untilMs: -Infinity, isBrief: true };
   #tickDueAtMs = Infinity;
 
   constructor(ports: LossWatchPorts) {
@@ -101,6 +105,12 @@ export class LossWatch {
     const keptUpMs = hasKeptUp ? now - this.openedAtMs : undefined;
     const others = [...audience.present, ...audience.away].filter((name) => name !== member);
     hint(others, { kind: 'report', member, heard: positions.lastHeard(now), keptUpMs });
+  }
+
+  /** A member that leaves has closed its server, or has none. So a brief stall has cost none of its lines. */
+  noteLeave(member: string): void {
+    const stall = this.#stalls.get(member);
+    if (stall?.isBrief) this.#caughtUp(member, stall.number);
   }
 
   stop(): void {
@@ -156,10 +166,15 @@ export class LossWatch {
 
   #afterStall(sinceMs: number, members: readonly string[]): void {
     const { clock, hint } = this.#ports;
-    const stall = { number: this.#lastStall.number + 1, sinceMs, untilMs: nowMs(clock) };
+    const untilMs = nowMs(clock);
+    const followsStall = sinceMs < this.#lastStall.untilMs + tickMs;
+    const isBrief = untilMs - sinceMs < flushMs && !followsStall;
+    const stall = { number: this.#lastStall.number + 1, sinceMs, untilMs, isBrief };
     this.#lastStall = stall;
-    for (const member of members)
-      this.#stalls.set(member, { ...stall, sinceMs: this.#stalls.get(member)?.sinceMs ?? sinceMs });
+    for (const member of members) {
+      const earlier = this.#stalls.get(member) ?? stall;
+      this.#stalls.set(member, { ...stall, sinceMs: earlier.sinceMs, isBrief: earlier.isBrief && isBrief });
+    }
     hint(members, { kind: 'stalled', stall: stall.number });
   }
 

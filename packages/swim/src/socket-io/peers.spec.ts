@@ -217,6 +217,14 @@ test.each([
   ['stall:5000 16000', 'b<stalled'],
   ['stall:5000 members:a news:left 16000', 'loss'],
   ['members:a news:left 16000', ''],
+  ['stall:300 1000 members:a news:left 16000', 'b<stalled'],
+  ['stall:300 1000 members:a news:dead 16000', 'b<stalled,loss'],
+  ['stall:300 1000 members:a news:restarted 16000', 'b<stalled,loss'],
+  ['stall:300 1000 restart news:restarted 1000 members:a news:left 16000', 'b<stalled,loss'],
+  ['stall:1500 1000 members:a news:left 16000', 'b<stalled,loss'],
+  ['stall:900 1000 stall:900 1000 members:a news:left 16000', 'b<stalled,b<stalled,loss'],
+  ['stall:300 1000 5000 stall:300 1000 members:a news:left 16000', 'b<stalled,b<stalled'],
+  ['stall:1500 1000 5000 stall:300 1000 members:a news:left 16000', 'b<stalled,b<stalled,loss'],
 ])('whether clients must reconnect: "%s" leads to %s', async (script, expected) => {
   expect(await story(script)).toBe(expected);
 });

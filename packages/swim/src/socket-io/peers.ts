@@ -8,7 +8,7 @@ import type { AdapterBus } from './bus.js';
 import { Inbox } from './inbox.js';
 import { Introduction } from './introduction.js';
 import { decodeHead, decodeLine, encodeLine, encodeMessage } from './lines.js';
-import { LossWatch, startMs, type Loss } from './loss-watch.js';
+import { flushMs, LossWatch, startMs, type Loss } from './loss-watch.js';
 import { encodeNotice, type Notice } from './notices.js';
 import { Outbox } from './outbox.js';
 
@@ -47,7 +47,6 @@ type Line<Message> =
 
 /** A member that is killed after it has got a question is noticed by a request that fails. */
 const checkEveryMs = 200;
-const flushMs = 2_000;
 const goneInboxesMax = 1_000;
 
 /** A closed server still sends, and a member reads one stream per node and topic. So the next server continues that stream. */
@@ -316,8 +315,14 @@ export class Peers<Message> {
       swim.handle((bytes, { from }) => this.#inboxOf(from).take(decodeBatch(bytes)), { topic: this.#topic }),
       swim.on('joined', () => this.#updateAudience()),
       swim.on('dead', ({ member }) => this.#onDead(member.name)),
-      ...(['left', 'restarted'] as const).map((type) => swim.on(type, ({ member }) => this.#forget(member.name))),
+      swim.on('left', ({ member }) => this.#onLeft(member.name)),
+      swim.on('restarted', ({ member }) => this.#forget(member.name)),
     ];
+  }
+
+  #onLeft(name: string): void {
+    this.#watch?.noteLeave(name);
+    this.#forget(name);
   }
 
   #onDead(name: string): void {
