@@ -21,6 +21,7 @@ const open = (name, more) =>
   });
 
 const calls = [
+  ['ready'],
   ['remember', 'tea'],
   ['put', 'drink', 'tea'],
   ['get', id],

@@ -330,6 +330,7 @@ export class ReplicatingNode {
     checkOptions('ready', options, { signal: true });
     const { signal } = options;
     checkSignal(signal);
+    signal?.throwIfAborted();
     this.#checkOpen();
     for (;;) {
       if (this.failure !== undefined)
