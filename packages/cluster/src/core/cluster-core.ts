@@ -281,7 +281,7 @@ export class ClusterCore implements Core<ClusterEvent, ClusterEffect> {
       ticks: this.#ticks,
       mayGetVote: (node) => this.#leaves.mayGetVote(node),
       isSilent: (node, now) => this.#leaves.isSilent(node, now),
-      hasSlowDisk: (node) => this.#succession.hasSlowDisk(node),
+      mayHaveSlowDisk: (node, map) => this.#succession.hasSlowDisk(node) || this.#replicas.disk.seemsSlow(node, map),
       handOver: (map, partition, from, to, now) => this.#succession.handOver(map, partition, from, to, now),
     });
     this.#turns = new Turns(random.fork('turns'), lease, {

@@ -54,7 +54,7 @@ function dutiesOf(id, map, seen = {}, failovers = { startFor() {}, spareAllBut()
       failovers,
       batches: { next: () => seen.batch },
       writer: { change: (content, voters) => done.push(voters?.map((each) => each.id).join('') ?? content) },
-      hasSlowDisk: (node) => neighbours.hasSlowDisk(node),
+      mayHaveSlowDisk: (node) => neighbours.hasSlowDisk(node),
       handOver: (_map, _partition, from, to) => done.push(`${from} hands over to ${to}`),
     },
   );

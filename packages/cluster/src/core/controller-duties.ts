@@ -56,7 +56,8 @@ interface DutyPorts {
   readonly failovers: Pick<Failovers, 'startFor' | 'spareAllBut'>;
   readonly writer: Pick<MapWriter, 'change'>;
   readonly batches: Pick<TableBatches, 'next' | 'chosen'>;
-  hasSlowDisk(node: NodeId): boolean;
+  /** Whether its disk is far slower than the others, or seems so. A handover to it would hold the writes up. */
+  mayHaveSlowDisk(node: NodeId, map: ClusterMap): boolean;
   mayGetVote(node: NodeId): boolean;
   isSilent(node: NodeId, now: Instant): boolean;
   handOver(map: ClusterMap, partition: number, from: NodeId, to: NodeId, now: Instant): void;
@@ -152,7 +153,7 @@ export class ControllerDuties {
     const next = { ...map, ...content };
     if (stillVacating(next).length === 0) return content;
     const strategy = map.policies.strategy ?? this.#options.founding.strategy;
-    const limits = { leaversOnly: true, standingOf: (id: NodeId) => this.#standingOf(id, now) };
+    const limits = { leaversOnly: true, standingOf: (id: NodeId) => this.#standingOf(id, map, now) };
     const moved = nextMoves(next, (id) => this.#canStore(id), strategy, limits).content;
     if (!moved) return content;
     // A step and a move share one epoch. After a gap, the primary could not know that it has led throughout.
@@ -192,7 +193,7 @@ export class ControllerDuties {
     const { neighbours, writer } = this.#ports;
     const { stabilizationMs, founding, gathersPrimaries } = this.#options;
     const isThere = (id: NodeId): boolean => this.#canStore(id);
-    const standingOf = (id: NodeId): TargetStanding | undefined => this.#standingOf(id, now);
+    const standingOf = (id: NodeId): TargetStanding | undefined => this.#standingOf(id, map, now);
     // While a node is being decommissioned, or newcomers must give replicas up, moves do not wait for stable membership.
     const isHurried = stillVacating(map).length > 0;
     const mayBalance =
@@ -232,9 +233,9 @@ export class ControllerDuties {
     if (content) writer.change(content, undefined, now);
   }
 
-  #standingOf(id: NodeId, now: Instant): TargetStanding | undefined {
+  #standingOf(id: NodeId, map: ClusterMap, now: Instant): TargetStanding | undefined {
     const standing = this.#ports.targets.standingOf(id, now);
-    return (standing ?? 'doubtful') === 'doubtful' && this.#ports.hasSlowDisk(id) ? 'repairs-only' : standing;
+    return (standing ?? 'doubtful') === 'doubtful' && this.#ports.mayHaveSlowDisk(id, map) ? 'repairs-only' : standing;
   }
 
   /** A node that waits for the first three voters asks for no lease, and so seems cut off. It must be chosen all the same. */

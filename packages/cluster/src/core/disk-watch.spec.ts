@@ -12,7 +12,7 @@ class Disk {
   isUnfit = false;
   isRefilling = false;
   #appendedMs = 0;
-  readonly #map = mapOf(['a', 'b', 'c'], [placed('a', ['b', 'c'])]);
+  readonly map = mapOf(['a', 'b', 'c'], [placed('a', ['b', 'c'])]);
   readonly watch = new DiskWatch({
     id: node('a'),
     outbox: { report: () => undefined },
@@ -27,7 +27,7 @@ class Disk {
     const at = (ms: number) => plusMs(instant(0), ms);
     while (this.nowMs < fromMs + 1_000 * seconds) {
       if (this.nowMs === this.#appendedMs) this.watch.appendBegan(at(this.nowMs));
-      this.isUnfit = this.watch.watch(this.#map, this.lateMs, at(this.nowMs));
+      this.isUnfit = this.watch.watch(this.map, this.lateMs, at(this.nowMs));
       if (this.nowMs + 100 >= this.#appendedMs + syncMs) {
         this.watch.appendEnded(at(Math.max(this.nowMs, this.#appendedMs + syncMs)));
         this.#appendedMs = this.nowMs + 100;
@@ -57,6 +57,25 @@ test.each([
 ])('a node keeps its partitions if %s', (_, syncMs, others) => {
   const disk = Object.assign(new Disk(), others);
   expect([disk.run(syncMs, 60), disk.watch.toHandOver]).toEqual([undefined, []]);
+});
+
+test('a disk that is ten times slower than the next is unfit, also if its times waver around the threshold', () => {
+  const disk = Object.assign(new Disk(), { announced: { b: 34 } });
+  for (let round = 0; round < 3 && !disk.isUnfit; round++) void (disk.run(300, 6) ?? disk.run(200, 6));
+  expect(disk.isUnfit).toBe(true);
+});
+
+test('a disk seems slow long before that is confirmed, to its own node and to the others', () => {
+  const disk = new Disk();
+  const seemingSlow = () => [...'abc'].filter((id) => disk.watch.seemsSlow(node(id), disk.map));
+  disk.run(1_000, 4);
+  expect(seemingSlow()).toEqual([]);
+  disk.run(1_000, 2);
+  expect([seemingSlow(), disk.watch.condition.state]).toEqual([['a'], 'ok']);
+  disk.announced = { b: 400, c: 400 };
+  expect(seemingSlow()).toEqual([]);
+  disk.announced = { b: 8_000, c: 400 };
+  expect(seemingSlow()).toEqual(['b']);
 });
 
 test('a few slow seconds change nothing', () => {

@@ -14,8 +14,12 @@ const slowDistrustMs = 30_000;
 const slowDistrustMsMax = 600_000;
 /** A node that announces no sync time counts as this fast. */
 const usualSyncMs = 25;
-/** An announced time may be half of the true one, so this means at least five times slower. */
-const farSlower = 10;
+/** An announced time follows the true one once they differ by this factor. */
+const tolerance = 1.4;
+/** Given that tolerance, a disk counts as far slower from between five and ten times the sync time of another. */
+const farSlower = 7;
+/** A disk with shorter syncs is never far slower, however fast the others are. */
+const slowSyncMsMin = 250;
 /** Long enough for the other nodes to announce that their disks have become slow as well. */
 const confirmMs = 8_000;
 
@@ -23,7 +27,7 @@ const confirmMs = 8_000;
 export interface DiskCondition {
   /** `stalled` and `slow` last until the node is trusted with partitions again. `slow` is relative to the other nodes. */
   readonly state: 'ok' | 'slow' | 'stalled';
-  /** About how long a sync takes, in milliseconds. It changes only by a factor of two or more. Undefined while it is short. */
+  /** About how long a sync takes, in milliseconds. It changes only in steps of 40 % or more. Undefined while it is short. */
   readonly syncMs: number | undefined;
   /** It has gone back in time, so this node gives no vote until more voters have answered. */
   readonly withholdsVote?: true;
@@ -52,6 +56,8 @@ export class DiskWatch {
   /** Set while the log is stalled, and for a while after. */
   #stalledAt: Instant | undefined;
   #slowSince: Instant | undefined;
+  /** The latest typical time that was far slower than those of the others. */
+  #farSlowerMs = 0;
   /** The latest time in which the disk counted as slow. */
   #slow: { readonly forMs: number; until: Instant; syncMs: number } | undefined;
   #isSlow = false;
@@ -79,6 +85,14 @@ export class DiskWatch {
     return this.#times.isBottleneck(now);
   }
 
+  /**
+   * Whether the announced times say that the disk of a node is far slower than most others. That is known many seconds before the
+   * node has confirmed it.
+   */
+  seemsSlow(node: NodeId, map: ClusterMap): boolean {
+    return this.#isFarSlower(this.#announcedBy(node), this.#othersThan(node, map));
+  }
+
   appendBegan(now: Instant): void {
     this.#appendSince = now;
     this.#log.began(now);
@@ -98,16 +112,19 @@ export class DiskWatch {
   watch(map: ClusterMap, lateMs: number, now: Instant): boolean {
     if (this.#appendSince !== undefined) this.#times.late(lateMs);
     this.#times.ticked(lateMs, now);
-    const others = map.roster.flatMap(({ id }) => (id !== this.#ports.id && this.#ports.canLead(id) ? [id] : []));
-    const fasterThan = (ms: number): NodeId[] =>
-      others.filter((id) => farSlower * (this.#ports.syncMsOf(id) ?? usualSyncMs) <= ms);
+    const others = this.#othersThan(this.#ports.id, map);
+    const fasterThan = (ms: number): NodeId[] => this.#fasterThan(ms, others);
     const typicalMs = this.#times.typicalMs(now);
     this.#watchStall(now);
-    this.#watchSpeed(2 * fasterThan(typicalMs).length > others.length, typicalMs, now);
+    // Times that waver around the threshold must not begin the wait for a confirmation again and again.
+    const isUnconfirmed = this.#slowSince !== undefined && !this.#isSlow;
+    if (this.#isFarSlower(typicalMs, others)) this.#farSlowerMs = typicalMs;
+    const judgedMs = isUnconfirmed ? tolerance * typicalMs : typicalMs;
+    this.#watchSpeed(this.#isFarSlower(judgedMs, others), this.#farSlowerMs, now);
     // A node that is not trusted yet goes on announcing why, so that no other node steps down in its favour.
-    const syncMs = this.#stalledAt !== undefined ? logStalledMs : this.#isSlow ? this.#slow!.syncMs : typicalMs;
-    if (syncMs < usualSyncMs) this.#announcedMs = usualSyncMs;
-    else if (syncMs >= 2 * this.#announcedMs || 2 * syncMs <= this.#announcedMs) this.#announcedMs = Math.round(syncMs);
+    const measuredMs = this.#isSlow ? this.#slow!.syncMs : this.#times.estimatedMs(now);
+    const syncMs = this.#stalledAt !== undefined ? logStalledMs : measuredMs;
+    this.#announce(syncMs);
     this.#toHandOver = [];
     if (this.#stalledAt !== undefined) return others.length === 0 || fasterThan(syncMs).length > 0;
     if (!this.#isSlow) return false;
@@ -124,6 +141,29 @@ export class DiskWatch {
     if (!shares.includes(0))
       this.#toHandOver = map.table.flatMap(({ primary }, at) => (primary === self && isDispensable[at] ? [at] : []));
     return false;
+  }
+
+  #othersThan(node: NodeId, map: ClusterMap): NodeId[] {
+    return map.roster.flatMap(({ id }) => (id !== node && this.#ports.canLead(id) ? [id] : []));
+  }
+
+  #isFarSlower(syncMs: number, others: readonly NodeId[]): boolean {
+    return 2 * this.#fasterThan(syncMs, others).length > others.length;
+  }
+
+  /** Those of the nodes beside which a disk with such syncs is far slower. */
+  #fasterThan(syncMs: number, nodes: readonly NodeId[]): NodeId[] {
+    return syncMs < slowSyncMsMin ? [] : nodes.filter((id) => farSlower * this.#announcedBy(id) <= syncMs);
+  }
+
+  #announcedBy(node: NodeId): number {
+    return node === this.#ports.id ? this.#announcedMs : (this.#ports.syncMsOf(node) ?? usualSyncMs);
+  }
+
+  #announce(syncMs: number): void {
+    const differs = syncMs >= tolerance * this.#announcedMs || tolerance * syncMs <= this.#announcedMs;
+    if (syncMs < usualSyncMs) this.#announcedMs = usualSyncMs;
+    else if (differs) this.#announcedMs = Math.round(syncMs);
   }
 
   #watchStall(now: Instant): void {

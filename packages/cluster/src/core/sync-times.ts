@@ -54,6 +54,12 @@ export class SyncTimes {
     return this.#isStale(now) ? 0 : Math.max(0, this.#means.toSorted((a, b) => b - a)[Math.floor(windows / 2)] ?? 0);
   }
 
+  /** The same, but known one window earlier, for decisions that cost little if they are wrong. */
+  estimatedMs(now: Instant): number {
+    if (this.#means.length !== Math.floor(windows / 2) || this.#isStale(now)) return this.typicalMs(now);
+    return Math.max(0, Math.min(...this.#means));
+  }
+
   /** Must be called with each tick, also between appends. */
   ticked(lateMs: number, now: Instant): void {
     if (lateMs > busyLateMs) this.#busyAt = now;
