@@ -5,13 +5,13 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
+import { build } from 'esbuild';
 import { expect, onTestFinished, test } from 'vitest';
 import { installTool } from '../../../tools/workspace/install-tool.mjs';
 import { createSwim } from '../src/index.js';
 import { freeRange } from './free-range.js';
 
 const run = promisify(execFile);
-const urlOf = (path: string): string => JSON.stringify(new URL(path, import.meta.url).href);
 const options = { skip: process.platform === 'win32', meta: { skipReason: 'needs POSIX signals' }, timeout: 600_000 };
 
 /** Each worker keeps writing which processes answer its query. */
@@ -21,8 +21,7 @@ const { writeFileSync } = require('node:fs');
 const { setTimeout: sleep } = require('node:timers/promises');
 
 async function work() {
-  await import(${urlOf('../../../tools/workspace/typescript.mjs')});
-  const { createSwim } = await import(${urlOf('../src/index.ts')});
+  const { createSwim } = require('./swim.cjs');
   const node = await createSwim({ cluster: 'shop', listen: process.env.PORTS, peers: [process.env.PORTS] });
   node.handle(() => String(process.pid));
   await node.join();
@@ -55,8 +54,7 @@ const leavingProgram = `
 const { writeFileSync } = require('node:fs');
 
 async function work() {
-  await import(${urlOf('../../../tools/workspace/typescript.mjs')});
-  const { createSwim } = await import(${urlOf('../src/index.ts')});
+  const { createSwim } = require('./swim.cjs');
   const { PORTS } = process.env;
   const name = String(process.pid);
   const node = await createSwim({ cluster: 'shop', name, listen: PORTS, peers: [PORTS], protocol: ${JSON.stringify(protocol)} });
@@ -77,6 +75,15 @@ async function project() {
   onTestFinished(() => rmSync(home, { recursive: true, force: true, maxRetries: 5 }));
   for (const directory of ['views', 'errors', 'left', '.pm2']) mkdirSync(join(home, directory));
   writeFileSync(join(home, 'app.cjs'), program);
+  // A worker that compiled the sources at its start would take the CPU from those that must leave in time.
+  await build({
+    entryPoints: [join(import.meta.dirname, '../src/index.ts')],
+    outfile: join(home, 'swim.cjs'),
+    bundle: true,
+    platform: 'node',
+    conditions: ['@engram/source'],
+    logLevel: 'error',
+  });
   // Without this file, PM2's first command asks its makers for the latest version.
   writeFileSync(join(home, '.pm2/touch'), '');
   const env = {
