@@ -9,10 +9,8 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
 import { createCertificates } from '@engram/cli/certs';
-import { resolveConfig } from '@engram/cli/config';
-import { pino } from 'pino';
 import { expect, onTestFinished, test } from 'vitest';
-import { startServer } from '../src/server.js';
+import { bundleProgram } from './source-program.js';
 
 const name = 'engram.example.com';
 const nodes = ['n1', 'n2', 'n3'];
@@ -35,6 +33,8 @@ test.skipIf(missing !== undefined)(
   async () => {
     const directory = mkdtempSync(join(tmpdir(), 'engram-proxy-'));
     onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+    const { main, remove } = await bundleProgram();
+    onTestFinished(remove);
     const file = (base: string): string => join(directory, base);
     const certified = [...nodes, 'proxy'].map((node) => ({ node, names: [name] }));
     await createCertificates(directory, certified, { cluster: 'engram', days: 1, nowMs: Date.now() });
@@ -52,6 +52,7 @@ test.skipIf(missing !== undefined)(
           .on('error', ({ message }) => resolve({ status: message, body: '' }))
           .end(typeof body === 'object' ? JSON.stringify(body) : body);
       });
+    // Each node is a process, because a start would hold up the writes of nodes that shared its event loop.
     const start = (at: number) => {
       const env = {
         ENGRAM_NODE_ID: nodes[at]!,
@@ -63,12 +64,16 @@ test.skipIf(missing !== undefined)(
         ENGRAM_CLUSTER_BOOTSTRAP_EXPECT: '3',
         ENGRAM_CLUSTER_PLACEMENT_PARTITIONS: '6',
       };
-      const [httpPort, grpcPort, swimPort] = [0, 3, 6].map((kind) => `${ports[kind + at]}`);
-      const seed = ports.slice(6, 9).map((port) => `127.0.0.1:${port}`);
-      return startServer(
-        resolveConfig({ env, flags: { httpPort, grpcPort, swimPort, seed } }),
-        pino({ level: 'silent' }),
-      );
+      const listening = ['http', 'grpc', 'swim'].flatMap((kind, row) => [`--${kind}-port`, `${ports[3 * row + at]}`]);
+      const seeds = ports.slice(6, 9).flatMap((port) => ['--seed', `127.0.0.1:${port}`]);
+      const child = spawn(process.execPath, [main, 'start', ...listening, ...seeds], {
+        env: { ...env, HOME: directory },
+        stdio: 'ignore',
+      });
+      const ended = once(child, 'close');
+      const stop = (signal: NodeJS.Signals) => (child.kill(signal), ended);
+      onTestFinished(async () => void (await stop('SIGKILL')));
+      return { stop };
     };
     const allHealthy = async (): Promise<void> => {
       for (const port of ports.slice(0, 3))
@@ -76,8 +81,7 @@ test.skipIf(missing !== undefined)(
           .poll(async () => (await call(port, '/health')).body, { interval: 200, timeout: 120_000 })
           .toMatch(/^{"status":"healthy"/);
     };
-    const servers = await Promise.all(nodes.map((_, at) => start(at)));
-    onTestFinished(() => Promise.all(servers.map((server) => server.close('the test is done'))).then(() => undefined));
+    const servers = nodes.map((_, at) => start(at));
     await allHealthy();
 
     const local = (base: string, port: number): string =>
@@ -125,8 +129,8 @@ test.skipIf(missing !== undefined)(
     });
     try {
       for (const at of nodes.keys()) {
-        await servers[at]!.close('a rolling restart');
-        servers[at] = await start(at);
+        expect(await servers[at]!.stop('SIGTERM')).toEqual([0, null]);
+        servers[at] = start(at);
         await allHealthy();
       }
     } finally {
