@@ -123,8 +123,9 @@ export const encodeMapMessage = (message: MapMessage): Uint8Array => envelope(me
 /** For parts that are already encoded. */
 export const encodeCompare = (parts: readonly Uint8Array[]): Uint8Array => envelope('compare', [parts]);
 
-export const encodePush = (batches: readonly (readonly [...PackedRoute, parts: readonly Uint8Array[]])[]): Uint8Array =>
-  envelope('push', [batches]);
+export const encodePush = (
+  batches: readonly (readonly [...route: PackedRoute, parts: readonly Uint8Array[]])[],
+): Uint8Array => envelope('push', [batches]);
 
 /** Sets `hasStepped` in a message that this process has encoded. */
 export const withStepMark = (bytes: Uint8Array): Uint8Array => packed(unpacked(bytes)!.with(steppedAt, true));

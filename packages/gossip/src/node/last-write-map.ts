@@ -45,7 +45,7 @@ export interface LastWriteMap<Value> extends ReadonlyMap<string, Value>, Listena
   /** When a key expires, in milliseconds since 1970 by the clock of this process. Undefined if it has no value or no deadline. */
   expiresAt(key: string): number | undefined;
   /** The keys with their values. With `prefix`, only the keys that begin with it, in ascending order. */
-  entries(options?: { readonly prefix?: string | undefined }): MapIterator<[string, Value]>;
+  entries(options?: { readonly prefix?: string | undefined }): ReturnType<ReadonlyMap<string, Value>['entries']>;
   /** Resolves when all changes so far would survive a crash or a power failure. Rejects if they cannot be written, or without `directory`. The signal ends only the wait. */
   saved(options?: { readonly signal?: AbortSignal | undefined }): Promise<void>;
   /** Whether the map has loaded the content of a peer, from which one, and which peers it reaches. */
